@@ -85,6 +85,16 @@ class NewsReader {
   std::map<std::string, DotSet> keys_;
 };
 
+/// Rows that are still with an arc that was cut in two (kv/halving.hpp) would pass for trimmed.
+Status check_logs_whole(engine::Db& db, const engine::Snapshot& snapshot) {
+  engine::ReadOptions options;
+  options.snapshot = &snapshot;
+  const auto marks = db.scan(clocks_table, {halved_prefix(), prefix_end(halved_prefix())}, options);
+  marks->seek_to_first();
+  if (marks->valid()) return Error{ErrorCode::busy, "dot logs are being cut in two: ask again"};
+  return marks->status();
+}
+
 }  // namespace
 
 Result<std::vector<ArcNews>> read_news(engine::Db& db, const ChangesOrder& order,
@@ -92,6 +102,8 @@ Result<std::vector<ArcNews>> read_news(engine::Db& db, const ChangesOrder& order
   std::vector<ArcNews> all;
   std::size_t left = rows_max;
   const auto snapshot = db.snapshot();
+  const Status whole = order.clocks_only ? Status() : check_logs_whole(db, *snapshot);
+  if (!whole) return whole.error();
   for (const ArcTold& arc : order.arcs) {
     const ArcSnapshot at{&db, snapshot, nullptr, {arc.arc, order.n, order.arc_count}};
     Result<ArcNews> news = NewsReader(at, order, left).read(arc.told);

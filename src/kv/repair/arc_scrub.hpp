@@ -4,9 +4,9 @@
 // bug or a disk that lies: nobody can know who is right, so it is reported by name and never merged
 // away. Each arc is compared by its first owner with the others, one arc after the other.
 //
-// Once a day a canary is planted: a write on this node alone must come to all owners by
-// anti-entropy; then the scrub looks at it as if its value had changed behind everybody's back, and
-// must find that.
+// Once a day a canary is planted: a write on this node alone must come to all owners that are there
+// by anti-entropy; then the scrub looks at it as if its value had changed behind everybody's back,
+// and must find that.
 #pragma once
 
 #include "base/lane.hpp"

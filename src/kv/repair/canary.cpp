@@ -17,7 +17,8 @@ constexpr unsigned names_max = 10'000;
 }  // namespace
 
 // A name that lies in an arc of which this node is the first owner, and not the last one: its arc
-// may be too busy to be compared.
+// may be too busy to be compared. Owners that are away are left out: those who remain depend on
+// each other most of all then.
 std::optional<ArcScrub::Planted> ArcScrub::choose() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   for (unsigned i = 0; i < names_max; ++i) {
@@ -28,14 +29,14 @@ std::optional<ArcScrub::Planted> ArcScrub::choose() {
     const auto reads = placed.replicas.reads;
     if (reads.size() < 2 || reads.front() != parts_.self) continue;
     Planted planted{placed.data_key, placed.arc, others(placed.arc)};
-    if (planted.others.size() + 1 == reads.size()) return planted;
+    if (!planted.others.empty()) return planted;
   }
   return std::nullopt;
 }
 
 Task<void> ArcScrub::prove() {
   const std::optional<Planted> planted = choose();
-  if (!planted) co_return;  // alone, or somebody is away: tried again after the next arc
+  if (!planted) co_return;  // no other owner is there: tried again after the next arc
   const Result<Coordinated> put = co_await write(*planted, "a canary");
   if (!put) co_return;
   canary_.planted = parts_.loop.clock().wall();

@@ -260,5 +260,13 @@ TEST_CASE("the canary says so when anti-entropy brings nothing", "[repair]") {
   CHECK(t.findings().front().find("anti-entropy does not work") != std::string::npos);
 }
 
+TEST_CASE("while an owner is away the canary proves it of those that are there", "[repair]") {
+  Scrubbed t;
+  t.j().kill();
+  t.scheduler.run_for(20min);
+  for (TransferHost* const host : {&t.a(), &t.b()}) CHECK(host->scrub().canary().problem.empty());
+  CHECK((t.a().scrub().canary().passed || t.b().scrub().canary().passed));
+}
+
 }  // namespace
 }  // namespace ouro::kv

@@ -7,6 +7,7 @@ processes, asked by `ouro bench` at a fixed rate (open loop: whoever stands stil
     bench/away.py drain               500,000 hints drain while clients go on: up to ten minutes
     bench/away.py converge            a node is away for 60 s under 5,000 writes/s: three minutes
     bench/away.py repair              CPU of anti-entropy at 1,000 writes/s, as keys grow: six minutes
+    bench/away.py scan                clients while others list a large bucket again and again: three minutes
 
 Exit code 1 if a request failed that must not, or nothing converged."""
 import argparse
@@ -15,7 +16,9 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -28,6 +31,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 KEYS = 20_000  # that clients read and write
 OPERATIONS = ("read", "update")
 BATCH = 500
+LISTS = 2
 RATES = {"converge": 5000, "drain": 300}  # of writes, where the usual one tells nothing
 CONNECTIONS = 256  # so many that reads find a free one while writes wait for a disk
 WAIT_SECONDS = 600
@@ -182,13 +186,46 @@ class Away:
             if took > WAIT_SECONDS:
                 raise churn_nodes.Stuck(f"{self.hints()} hints are left")
         print(f"{kept} hints drained within {took:.0f} s, {kept / took:.0f}/s")
+        self.compare(runs, "hints drain")
+
+    def compare(self, runs, what):
+        """Turns with something going on ("resume") against those without ("pause")."""
+        self.failed += sum(each["failed"] for results in runs.values() for each in results)
         for operation in ("all", *OPERATIONS):
             middle = {}
             for verb, results in runs.items():
                 times = sorted((each["all"] if operation == "all" else each["operations"][operation])["p99_us"] for each in results)
                 middle[verb] = times[len(times) // 2] / 1000
-            print(f"{operation} p99, median of {len(runs['pause'])} turns: {middle['resume']:.2f} ms while hints drain, "
+            print(f"{operation} p99, median of {len(runs['pause'])} turns: {middle['resume']:.2f} ms while {what}, "
                   f"{middle['pause']:.2f} ms while they do not ({middle['resume'] / middle['pause']:.2f}x)")
+
+    def list_for(self, seconds):
+        """Keys a second that one client gets, with their values."""
+        connection = http.client.HTTPConnection(churn_nodes.HOST, self.third.http, timeout=60)
+        end, keys, cursor = time.monotonic() + seconds, 0, None
+        while time.monotonic() < end:
+            connection.request("GET", "/v1/kv/listed?order=token&values=1" + (f"&cursor={cursor[1].decode()}" if cursor else ""))
+            answer = connection.getresponse()
+            page = answer.read()  # not parsed: that would disturb clients more than the list does
+            self.failed += answer.status != 200
+            keys += page.count(b'"key":')
+            cursor = re.search(rb'"cursor":"([^"]+)"', page)
+        return keys / seconds
+
+    def scan(self):
+        self.fill_by_batches("listed", self.options.keys)
+        self.clients(1, load=True)
+        self.rest()
+        seconds, runs, rates = self.options.seconds, {"resume": [], "pause": []}, []
+        with concurrent.futures.ThreadPoolExecutor(LISTS) as pool:
+            alone = sum(pool.map(self.list_for, [seconds] * LISTS))
+            for _ in range(7):
+                runs["pause"].append(self.clients(seconds))
+                lists = pool.map(self.list_for, [1.1 * seconds] * LISTS)  # with the clients' warm-up
+                runs["resume"].append(self.clients(seconds))
+                rates.append(sum(lists))
+        print(f"{LISTS} lists: {alone:.0f} keys/s alone, {statistics.median(rates):.0f} beside clients")
+        self.compare(runs, "lists run")
 
     def converge(self):
         self.warm_up()
@@ -257,7 +294,7 @@ class Away:
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["states", "drain", "converge", "repair"])
+    parser.add_argument("what", choices=["states", "drain", "converge", "repair", "scan"])
     parser.add_argument("--seconds", type=int, default=10, help="of each measurement (10)")
     parser.add_argument("--writes", type=int, help="a second, and as many reads (1000; drain: 300); converge: writes alone (5000)")
     parser.add_argument("--value-size", type=int, default=100)
@@ -265,7 +302,7 @@ def main():
     parser.add_argument("--hints", type=int, default=500_000, help="of drain")
     parser.add_argument("--straight", action="store_true", help="drain without the turns in which nothing is repaired")
     parser.add_argument("--away", type=int, default=60, help="of converge: seconds")
-    parser.add_argument("--keys", type=int, default=1_000_000, help="of repair: as many in the end")
+    parser.add_argument("--keys", type=int, default=1_000_000, help="of repair: as many in the end; of scan")
     options = parser.parse_args()
     options.writes = options.writes or RATES.get(options.what, 1000)
     root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-away-"))

@@ -11,7 +11,7 @@
 namespace ouro::kv {
 
 /// Asked by every piece of work that nobody waits for: hints, anti-entropy, transfers, scrubbing.
-/// They share what it gives. For use on one loop.
+/// They share what it gives, with scans too. For use on one loop.
 class Governor {
  public:
   virtual ~Governor() = default;
@@ -41,6 +41,8 @@ class ForegroundGovernor final : public Governor {
  public:
   ForegroundGovernor(Clock& clock, Pace::Limits limits) : clock_(clock), pace_(limits) {}
   Task<void> admit(std::size_t bytes) override;
+  /// A scan has read so much, and goes on when this completes: see Pace::admit_scan().
+  Task<void> admit_scan(std::size_t bytes, Instant latest);
 
   std::uint64_t bytes_per_second() const noexcept { return pace_.bytes_per_second(); }
 

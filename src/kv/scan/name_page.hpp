@@ -67,6 +67,7 @@ struct NamePage {
   std::vector<NamedKey> keys;  ///< Ascending.
   /// Only the keys before it are told (backwards: from it on); empty: all that were wanted.
   std::string end;
+  std::size_t visited = 0;  ///< Bytes of the rows that were read for it. Not on the wire.
 };
 
 }  // namespace ouro::kv

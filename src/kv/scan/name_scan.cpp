@@ -102,6 +102,7 @@ class PageMaker {
     for (std::size_t i = 0; i < lookups.size(); ++i) {
       if (bytes_ >= limits_.bytes) return i;
       if (!lookups[i].value) continue;  // its time was over
+      visited_ += places[i].data_key.size() + lookups[i].value->size();
       Result<Object> object = decode_record(*lookups[i].value);
       if (!object) return object.error();
       if (object->live.empty()) continue;  // only what it knows to be dead is left
@@ -113,6 +114,7 @@ class PageMaker {
   }
 
   std::vector<NamedKey>& keys() { return keys_; }
+  std::size_t visited() const { return visited_; }
 
  private:
   engine::Db& db_;
@@ -120,7 +122,7 @@ class PageMaker {
   const NameLimits& limits_;
   const engine::ReadOptions& options_;
   std::vector<NamedKey> keys_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, visited_ = 0;
 };
 
 Result<NamePage> read_forwards(NameRows& names, PageMaker& page, const NameOrder& order,
@@ -145,7 +147,7 @@ Result<NamePage> read_forwards(NameRows& names, PageMaker& page, const NameOrder
     const bool full = *added < places.size();
     if (full) end = places[*added].name;
     if (full || end.empty() || seen >= limits.rows || page.keys().size() >= order.keys)
-      return NamePage{std::move(page.keys()), std::move(end)};
+      return NamePage{std::move(page.keys()), std::move(end), page.visited()};
   }
 }
 
@@ -172,7 +174,7 @@ Result<NamePage> read_backwards(NameRows& names, PageMaker& page, const NameOrde
                             std::make_move_iterator(last.rend()));
   const Result<std::size_t> added = page.add(places);
   if (!added) return added.error();
-  NamePage told{std::move(page.keys()), {}};
+  NamePage told{std::move(page.keys()), {}, page.visited()};
   std::ranges::reverse(told.keys);
   // All from the last one that was dealt with on is told.
   if (*added < places.size() || left_out)

@@ -14,8 +14,6 @@ namespace {
 
 using namespace wire_parts;
 
-constexpr std::uint64_t keys_max = 65'536;
-
 bool read_key(Reader& reader, const SharedBytes& all, NamedKey& key) {
   key.name = std::string(reader.sized());
   key.arc = static_cast<ring::Arc>(reader.varint_up_to(ring::arc_count_max - 1));
@@ -53,7 +51,7 @@ Result<NameOrder> decode_name_order(const Message& message) {
   order.arc_count = static_cast<std::uint32_t>(reader.varint_up_to(ring::arc_count_max));
   order.n = static_cast<std::uint32_t>(reader.varint_up_to(family_max));
   order.generation = reader.varint();
-  order.keys = static_cast<std::uint32_t>(reader.varint_up_to(keys_max));
+  order.keys = static_cast<std::uint32_t>(reader.varint_up_to(page_keys_max));
   const std::uint64_t flags = reader.varint();
   order.values = (flags & 1) != 0;
   order.backwards = (flags & 2) != 0;
@@ -98,7 +96,7 @@ Result<NamePage> decode_names(const Message& message) {
   Reader reader(all.view());
   NamePage page;
   page.end = std::string(reader.sized());
-  const std::uint64_t count = reader.varint_up_to(keys_max);
+  const std::uint64_t count = reader.varint_up_to(page_keys_max);
   for (std::uint64_t i = 0; i < count; ++i) {
     NamedKey key;
     if (!read_key(reader, all, key)) return malformed(message);

@@ -73,6 +73,7 @@ struct ArcPage {
 /// The arcs of an order from the first on; where a bound was reached the later ones are left out.
 struct Page {
   std::vector<ArcPage> arcs;
+  std::size_t visited = 0;  ///< Bytes of the rows that were read for it. Not on the wire.
 };
 
 /// "What do you hold of these keys?" Answered by a Page of one arc.

@@ -114,6 +114,7 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
     }
     page.arcs.push_back(std::move(*told));
   }
+  page.visited = visited;
   return page;
 }
 
@@ -125,10 +126,12 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
   const engine::Range range = wanted.range(order.arcs.front());
   const auto rows = scan(at, range);
   const std::string begin = begin_of_last(*rows, range, order.keys);
+  Page page;
   std::deque<PageKey> last;
   std::size_t bytes = 0;
   bool left_out = begin != range.start;
   for (rows->seek(begin); rows->valid(); rows->next()) {
+    page.visited += rows->key().size() + rows->value().size();
     if (!wanted(rows->key())) continue;
     Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values);
     if (!key) return key.error();
@@ -143,7 +146,6 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
   if (const Status status = rows->status(); !status) return status.error();
   if (left_out) told->end = last.empty() ? begin : last.front().data_key;
   told->keys.assign(std::make_move_iterator(last.begin()), std::make_move_iterator(last.end()));
-  Page page;
   page.arcs.push_back(std::move(*told));
   return page;
 }

@@ -7,12 +7,27 @@
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/replica_check.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace ouro::kv {
+namespace {
+
+/// A page of fewer bytes is a read like any other.
+constexpr std::size_t scanned_least = 32 << 10;
+/// So many bytes are read for what it costs to merge and write one, as other background work does.
+constexpr std::size_t scanned_for_one = 4;
+/// Who asks turns to another replica after two seconds.
+constexpr Duration scan_waits_most = std::chrono::milliseconds(500);
+/// What other work may have to wait for behind one page.
+constexpr std::size_t page_costs_most = 1 << 20;
+
+}  // namespace
+
 bool PageSource::is_request(std::uint16_t kind) {
   return kind == static_cast<std::uint16_t>(ScanKind::page) ||
          kind == static_cast<std::uint16_t>(ScanKind::look) ||
@@ -51,10 +66,20 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   };
   auto reading = on_lane<Page>(parts_.lane, line_, patience(deadline), std::move(work));
   Result<Page> page = co_await std::move(reading);
+  if (page) co_await give_way(page->visited, deadline);
   // What was removed from this node meanwhile must not look like absence.
   if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
     co_return ours.error();
   co_return page;
+}
+
+// After the page, for only then is its cost known: it holds back the next one.
+Task<void> PageSource::give_way(std::size_t visited, Instant deadline) {
+  if (visited < scanned_least) co_return;
+  const Instant now = parts_.clock.now();
+  const Instant latest = now + std::min(scan_waits_most, (deadline - now) / 4);
+  const std::size_t cost = std::min(visited / scanned_for_one, page_costs_most);
+  co_await parts_.governor.admit_scan(cost, latest);
 }
 
 Task<Result<Page>> PageSource::read_kept(std::shared_ptr<const PageOrder> order, Instant deadline) {
@@ -111,6 +136,7 @@ Task<Result<NamePage>> PageSource::names(NameOrder order, Instant deadline) {
     };
     auto reading = on_lane<NamePage>(parts_.lane, line_, patience(deadline), std::move(work));
     page = co_await std::move(reading);
+    if (page && shared->keys > few_names) co_await give_way(page->visited, deadline);
   }
   if (const Status ours = check(*shared); !ours) co_return ours.error();
   co_return page;

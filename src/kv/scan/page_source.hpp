@@ -4,6 +4,7 @@
 #include "base/lane.hpp"
 #include "cluster/view.hpp"
 #include "engine/db.hpp"
+#include "kv/governor.hpp"
 #include "kv/patience.hpp"
 #include "kv/scan/name_page.hpp"
 #include "kv/scan/page.hpp"
@@ -26,6 +27,7 @@ class PageSource {
     Lane& lane;  ///< For lists alone: whoever reads single keys does not wait behind them.
     const cluster::Metadata& metadata;
     Clock& clock;
+    ForegroundGovernor& governor;  ///< Asked for each large page.
     NodeId self{};
     PageLimits limits = {};
   };
@@ -52,6 +54,7 @@ class PageSource {
   };
 
   Task<Result<Page>> read_kept(std::shared_ptr<const PageOrder> order, Instant deadline);
+  Task<void> give_way(std::size_t visited, Instant deadline);
   Patience patience(Instant deadline) const { return {&parts_.clock, deadline}; }
   Status check(const NameOrder& order);
 

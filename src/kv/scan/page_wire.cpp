@@ -14,7 +14,6 @@ namespace {
 using namespace wire_parts;
 
 constexpr std::uint64_t arcs_max = ring::arc_count_max;
-constexpr std::uint64_t keys_max = 65'536;
 constexpr std::uint64_t values_max = sibling_count_max;
 
 std::string text(Reader& reader) { return std::string(reader.sized()); }
@@ -54,7 +53,7 @@ bool read_arc(Reader& reader, const SharedBytes& all, ArcPage& page) {
     page.passed = std::move(*read);
   }
   page.end = text(reader);
-  const std::uint64_t count = reader.varint_up_to(keys_max);
+  const std::uint64_t count = reader.varint_up_to(page_keys_max);
   for (std::uint64_t i = 0; i < count; ++i) {
     PageKey key;
     if (!read_key(reader, all, key)) return false;
@@ -123,7 +122,7 @@ Result<PageOrder> decode_page_order(const Message& message) {
   for (std::string* part :
        {&order.start, &order.end, &order.filter.prefix, &order.filter.start, &order.filter.end})
     *part = text(reader);
-  order.keys = static_cast<std::uint32_t>(reader.varint_up_to(keys_max));
+  order.keys = static_cast<std::uint32_t>(reader.varint_up_to(page_keys_max));
   const std::uint64_t flags = reader.varint();
   order.values = (flags & 1) != 0;
   order.backwards = (flags & 2) != 0;
@@ -153,7 +152,7 @@ Result<LookOrder> decode_look_order(const Message& message) {
   order.arc_count = static_cast<std::uint32_t>(reader.varint_up_to(arcs_max));
   order.n = static_cast<std::uint32_t>(reader.varint_up_to(family_max));
   order.arc = static_cast<ring::Arc>(reader.varint_up_to(arcs_max - 1));
-  const std::uint64_t keys = reader.varint_up_to(keys_max);
+  const std::uint64_t keys = reader.varint_up_to(page_keys_max);
   for (std::uint64_t i = 0; i < keys && reader.ok(); ++i) order.data_keys.push_back(text(reader));
   if (!is(message, ScanKind::look) || !reader.ok()) return malformed(message);
   return order;

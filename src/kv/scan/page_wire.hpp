@@ -14,6 +14,9 @@
 
 namespace ouro::kv {
 
+/// That one message may ask for or tell.
+constexpr std::uint64_t page_keys_max = 65'536;
+
 /// Message::kind. For ever.
 enum class ScanKind : std::uint16_t {
   page = 60,

@@ -19,6 +19,7 @@ struct Repaired {
       : cluster(seed, SimClusterOptions{nodes, std::min(nodes, 3u), 1, 16}) {
     REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == nodes; }));
     put("k", "v");
+    cluster.scheduler().run_for(1s);  // the answer does not wait for the last replica
   }
   void put(const std::string& key, const std::string& value) {
     auto task = cluster.put(n1, {"b", key}, value, std::nullopt, 5s);

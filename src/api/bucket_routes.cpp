@@ -114,6 +114,7 @@ Task<Result<cluster::BucketContent>> content_of(const Services& with, std::strin
   for (std::string& name : silent_nodes(with))
     if (std::ranges::find(silent, name) == silent.end()) silent.push_back(std::move(name));
   if (silent.size() >= unseen) co_return may_have_keys(bucket, silent);
+  if (!silent.empty()) co_return cluster::BucketContent::unseen;
   co_return cluster::BucketContent::nothing;
 }
 
@@ -131,8 +132,8 @@ bool same_place(const cluster::BucketProperties& a, const cluster::BucketPropert
 
 /// How many silent nodes may have keys of a bucket that matter, and that nobody else knows of? As
 /// many as acknowledge a write usually; but one can acknowledge a write that asks for one replica
-/// only, and would lose it with the bucket's place. Where nobody has configured a bucket that risk
-/// is taken: nodes are down at all times, and new buckets are made at all times.
+/// only, and would lose it with the bucket's place. A bucket that nobody has configured must not
+/// wait for that one, for nodes are down at all times: its keys follow (kv/repair/former_keys.hpp).
 std::size_t unseen_from(const Services& with, const cluster::SetBucket& set,
                         const cluster::BucketProperties& present) {
   const bool may_lose = !same_place(present, set.properties) && is_configured(with, set.name);
@@ -160,7 +161,10 @@ Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
   if (!content && stays) content = cluster::BucketContent::some;
   if (!content) co_return content.error();
   set.content = *content;
-  if (stays || set.content != cluster::BucketContent::nothing) co_return Status();
+  // What silent nodes have stays where it is.
+  if (stays && set.content == cluster::BucketContent::unseen)
+    set.content = cluster::BucketContent::nothing;
+  if (stays || set.content == cluster::BucketContent::some) co_return Status();
   cluster::CommandBody hold = cluster::HoldBucket{set.name};
   const Result<cluster::Applied> held = co_await carry_out(call, std::move(hold));
   if (!held) co_return held.error();

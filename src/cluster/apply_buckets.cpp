@@ -186,6 +186,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
   BucketProperties properties = set.properties;
   properties.generation = present.generation;
   properties.own_family = present.own_family;
+  properties.former = present.former;
   const std::string what = "bucket " + set.name + ": " + text(properties);
   if (const Status rests = check_at_rest(state, set.name, properties); !rests) return rests.error();
   const auto held = state.held.find(set.name);
@@ -197,7 +198,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
     return already(state, what);
   if (const Status room = check_names(state, set.name); !room) return room.error();
   const bool keys =
-      set.content == BucketContent::some || (set.content == BucketContent::unknown && configured);
+      set.content == BucketContent::some || (set.content != BucketContent::nothing && configured);
   const bool stays = same_place(properties, present);
   // What it goes by until now is on its way.
   if (keys && !configured && is_changing(state, {})) return being_changed({});
@@ -206,6 +207,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 
   begin(state);
   state.held.erase(set.name);
+  if (!stays && set.content == BucketContent::unseen) properties.former = present.generation;
   if (!stays) begin_anew(state, properties);
   // Who has not heard of it would go on to replace values that its clients have not seen.
   if (properties.conflicts != present.conflicts) fence_all(state);
@@ -242,6 +244,7 @@ Result<Applied> carry_out(State& state, const TruncateBucket& truncate, const Or
   const auto at =
       state.buckets.edit().try_emplace(truncate.name, Bucket{BucketProperties(), true}).first;
   begin_anew(state, at->second.properties);
+  at->second.properties.former = 0;
   Applied applied = told(state, origin, "bucket " + truncate.name + " was truncated");
   applied.change_ended = settle(state);
   return applied;

@@ -49,7 +49,7 @@ void set_bucket_fields(Io& io, Body& body) {
   io.text(body.name, StateLimits::bucket_name_bytes);
   properties_fields(io, body.properties);
   io.later(body.content != BucketContent::unknown || body.hold != 0, [&] {
-    io.number(body.content, static_cast<std::uint64_t>(BucketContent::some));
+    io.number(body.content, static_cast<std::uint64_t>(BucketContent::unseen));
     io.number(body.hold);
   });
 }

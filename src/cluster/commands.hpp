@@ -113,12 +113,15 @@ enum class BucketContent : std::uint8_t {
   unknown,  ///< Taken for nothing in a bucket that was never configured, else for some.
   nothing,
   some,
+  /// Nothing but what silent nodes may have. Taken for some in a bucket that is configured; another
+  /// begins anew, and keeps its former generation.
+  unseen,
 };
 
 /// Configures a bucket. What has no keys begins anew where that is needed for n and placement.
 /// Where there are keys placement must stay, and other quorums or another n come into force when
 /// all that was acknowledged is where they ask for it: that is a change as one of nodes is, one at
-/// a time. Of `properties` generation and family are ignored: the log gives them.
+/// a time. Of `properties` generations and family are ignored: the log gives them.
 struct SetBucket {
   std::string name;
   BucketProperties properties;

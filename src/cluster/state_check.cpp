@@ -139,6 +139,8 @@ class Checker {
              "bucket " + name + " has a generation never given");
       expect(generation == 1 || generations.insert(generation).second,
              "bucket " + name + " has the generation of another");
+      expect(bucket.properties.former < (bucket.dropped ? 1 : generation),
+             "bucket " + name + " has a former generation that it cannot have");
       const unsigned own = bucket.properties.own_family;
       expect(own == 0 || (birth_of(own) >= 1 && birth_of(own) < state_.next_birth &&
                           parent_of(own) >= 1 && families.insert(own).second),
@@ -172,7 +174,8 @@ class Checker {
     if (!change.name.empty() && !configured) return false;
     const BucketProperties present = bucket(state_, change.name);
     return check_properties(change.properties) && change.properties.family() == present.family() &&
-           change.properties.generation == present.generation;
+           change.properties.generation == present.generation &&
+           change.properties.former == present.former;
   }
 
   void check_move(const ArcLists& lists, ring::Arc arc) {

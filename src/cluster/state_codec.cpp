@@ -4,6 +4,7 @@
 #include "cluster/shared_fields.hpp"
 #include "cluster/state_check.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <map>
 #include <string>
@@ -132,6 +133,23 @@ void changing_buckets_fields(Io& io, Value& state) {
 }
 
 template <class Io, class Value>
+void former_generations_fields(Io& io, Value& state) {
+  std::map<std::string, std::uint64_t> formers;
+  for (const auto& [name, known] : state.buckets)
+    if (known.properties.former != 0) formers[name] = known.properties.former;
+  io.map(
+      formers, StateLimits::bucket_names,
+      [&io](auto& name) { io.text(name, StateLimits::bucket_name_bytes); },
+      [&io](auto& former) { io.number(former); });
+  if constexpr (!std::is_const_v<Value>) {
+    for (const auto& [name, former] : formers)
+      if (state.buckets.contains(name)) state.buckets[name].properties.former = former;
+    if (state.change && state.change->bucket)
+      state.change->bucket->properties.former = bucket(state, state.change->bucket->name).former;
+  }
+}
+
+template <class Io, class Value>
 void state_fields(Io& io, Value& state) {
   const auto node = [&io](auto& id) { io.number(id); };
   io.fixed64(state.cluster);
@@ -154,11 +172,14 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool buckets_change =
-      state.next_birth != 1 || !state.held.empty() || (state.change && state.change->bucket);
+  const bool formers = std::ranges::any_of(
+      state.buckets, [](const auto& bucket) { return bucket.second.properties.former != 0; });
+  const bool buckets_change = formers || state.next_birth != 1 || !state.held.empty() ||
+                              (state.change && state.change->bucket);
   io.later(!state.closing.proof.empty() || buckets_change,
            [&] { digests_fields(io, state.closing.proof); });
   io.later(buckets_change, [&] { changing_buckets_fields(io, state); });
+  io.later(formers, [&] { former_generations_fields(io, state); });
 }
 
 Error damaged(const std::string& why) {

@@ -14,6 +14,10 @@ bool is_in(const ring::Ring& ring, NodeId node) {
   return std::ranges::find(ring.members(), node, &ring::Member::id) != ring.members().end();
 }
 
+bool is_former(const BucketProperties& bucket, std::uint64_t generation) {
+  return bucket.former != 0 && generation == bucket.former;
+}
+
 }  // namespace
 
 bool Replicas::contains(NodeId node) const {
@@ -73,6 +77,16 @@ const Node* View::node_named(std::string_view name) const {
 const BucketProperties& View::bucket(std::string_view name) const {
   const auto at = parts_.buckets.find(name);
   return at != parts_.buckets.end() ? at->second : parts_.defaults;
+}
+
+const BucketProperties& View::bucket(std::string_view name, std::uint64_t generation) const {
+  const BucketProperties& present = bucket(name);
+  return is_former(present, generation) ? parts_.defaults : present;
+}
+
+bool View::is_past(std::string_view name, std::uint64_t generation) const {
+  const BucketProperties& present = bucket(name);
+  return generation < present.generation && !is_former(present, generation);
 }
 
 Terms View::terms(std::string_view name, ring::Arc arc) const {
@@ -148,6 +162,10 @@ bool View::stays(NodeId node) const {
 }
 
 bool View::leaves(NodeId node) const { return is_in(parts_.ring, node) && !stays(node); }
+
+bool View::may_hold(const Node& node) const {
+  return !node.lost && (stays(node.id) || leaves(node.id));
+}
 
 bool View::is_moved(ring::Arc arc) const {
   const ArcPhase now = phase(arc);

@@ -64,6 +64,9 @@ struct BucketProperties {
       1;                    ///< A bucket dropped and made again gets another: see storage keys.
   std::string placement;    ///< The delimiter of ring::placement_part; empty: the whole key.
   unsigned own_family = 0;  ///< 0: that of all buckets with as many replicas.
+  /// The generation in which it went by the defaults, if it left that while a node was silent: keys
+  /// may still turn up there (kv/repair/former_keys.hpp). 0: none.
+  std::uint64_t former = 0;
 
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : n; }
@@ -147,6 +150,10 @@ class View {
 
   /// While the bucket is being changed: as it was before.
   const BucketProperties& bucket(std::string_view name) const;
+  /// What the bucket's keys of this generation go by: the same, but the defaults in its former one.
+  const BucketProperties& bucket(std::string_view name, std::uint64_t generation) const;
+  /// Were the bucket's keys of this generation dropped?
+  bool is_past(std::string_view bucket, std::uint64_t generation) const;
   Terms terms(std::string_view bucket, ring::Arc arc) const;
   const BucketProperties& defaults() const { return parts_.defaults; }
   /// Of all buckets, ascending.
@@ -171,6 +178,8 @@ class View {
   bool stays(NodeId node) const;
   /// Has it had a part in the ring, and is about to be removed?
   bool leaves(NodeId node) const;
+  /// May the member have writes to give? Not if it waits to be let in, or was declared lost.
+  bool may_hold(const Node& node) const;
   /// A request about the arc that began at an earlier epoch may have asked the wrong nodes.
   Epoch changed_at(ring::Arc arc) const;
 

@@ -163,8 +163,7 @@ Result<engine::Batch> without_dropped(engine::Db& db, const cluster::View& view)
     Reader reader(rows->key().substr(1));
     const std::string_view bucket = reader.sized();
     const std::uint64_t generation = reader.varint();
-    if (reader.ok() && generation < view.bucket(bucket).generation)
-      batch.remove(clocks_table, rows->key());
+    if (reader.ok() && view.is_past(bucket, generation)) batch.remove(clocks_table, rows->key());
   }
   if (const Status status = rows->status(); !status) return status.error();
   return batch;

@@ -18,19 +18,21 @@ class ExpiryHorizon {
   static constexpr WallTime delay = 120'000'000;
 
   /// The node's wall clock says `now`. The horizon never moves back.
-  void advance(WallTime now) {
-    const WallTime to = now > delay ? now - delay : 0;
-    WallTime from = horizon_.load();
-    while (from < to && !horizon_.compare_exchange_weak(from, to)) {
-    }
-  }
+  void advance(WallTime now);
+  WallTime time() const { return horizon_.load(); }
 
-  bool passed(std::string_view record) const { return reached(last_expiry(record)); }
+  /// This node has all that any member had when time() was `then`. So no first attempt at a write
+  /// can come any more for which remains of before would be needed (kv/retries.hpp).
+  void heard_all(WallTime then) { heard_.store(then); }
+
+  /// Have all its values expired, and does nobody need their remains?
+  bool passed(std::string_view record) const;
   /// `last`: of last_expiry().
   bool reached(WallTime last) const { return last != 0 && last <= horizon_.load(); }
 
  private:
   std::atomic<WallTime> horizon_ = 0;
+  std::atomic<WallTime> heard_ = 0;
 };
 
 }  // namespace ouro::kv

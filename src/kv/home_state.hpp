@@ -26,8 +26,10 @@ inline std::size_t bytes_of(const Object& object) {
 
 /// Of one key: the same values, and the same known to be dead.
 inline bool same(const Object& a, const Object& b) {
-  const auto same_dot = [](const Sibling& x, const Sibling& y) { return x.dot == y.dot; };
-  return a.rest == b.rest && std::ranges::equal(a.live, b.live, same_dot);
+  const auto alike = [](const Sibling& x, const Sibling& y) {
+    return x.dot == y.dot && x.removed == y.removed;
+  };
+  return a.rest == b.rest && std::ranges::equal(a.live, b.live, alike);
 }
 
 /// Does the frame bring what this replica had missed? One that names no write is the state that a

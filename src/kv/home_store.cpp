@@ -142,7 +142,7 @@ bool HomeStore::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame
 cluster::Conflicts HomeStore::conflicts_of(std::string_view data_key) const {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key || parts_.metadata == nullptr) return cluster::Conflicts::siblings;
-  return parts_.metadata->view()->bucket(key->bucket).conflicts;
+  return parts_.metadata->view()->bucket(key->bucket, key->generation).conflicts;
 }
 
 /// Of all replicas of a key one counts the values that lose there: the first whose copy is whole.
@@ -152,7 +152,7 @@ bool HomeStore::counts_losers(std::string_view data_key) const {
   if (!key || conflicts_of(data_key) != cluster::Conflicts::lww) return false;
   const std::shared_ptr<const cluster::View> view = parts_.metadata->view();
   const cluster::Replicas replicas =
-      view->replicas(view->arc_of(key->token), view->bucket(key->bucket).family());
+      view->replicas(view->arc_of(key->token), view->bucket(key->bucket, key->generation).family());
   return !replicas.reads.empty() && replicas.reads.front() == parts_.self.node;
 }
 

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t recent_max = 128;
 constexpr std::uint64_t second = 1'000'000;
 
-/// What deletes left is none of them.
+/// Remains are none of them.
 std::size_t values_of(const Object& object) {
   return static_cast<std::size_t>(std::ranges::count(object.live, false, &Sibling::removed));
 }
@@ -132,7 +132,7 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
   result.existed = !shown(draft.object.live, conflicts, now).empty();
 
   std::optional<EarlierWrite> earlier;
-  if (write.value) earlier = find_earlier(draft.object.live, *write.value);
+  if (write.value) earlier = find_earlier(draft.object.live, *write.value, now);
   if (earlier && !earlier->same) return reused();
   if (earlier) {
     result.dot = earlier->dot;
@@ -175,7 +175,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
   const DotSet live = live_dots(object);
   bool lost = false;
   if (write.context) {
-    // What a delete left stands beside no value: this write keeps its receipts.
+    // Remains stand beside no value: this write keeps their receipts.
     for (const Sibling& sibling : object.live)
       if (sibling.removed) write.context->add(sibling.dot);
     // Where the last writer wins nothing stays beside a write that comes after it. What readers
@@ -199,7 +199,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
     value.receipts = std::move(receipts);
     const TimeSpan now = time_of(write);
     value.stamp = stamps_.tick(now.earliest);
-    const std::uint64_t time = value.removed ? kept_after_delete : write.terms.ttl_seconds * second;
+    const std::uint64_t time = value.removed ? remains_time : write.terms.ttl_seconds * second;
     // By whichever clock is right it does not end too early.
     if (time > 0) value.expires = std::max(value.stamp.microseconds(), now.latest) + time;
     coordinate_put(object, seen, std::move(value), write.context);

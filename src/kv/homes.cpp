@@ -1,5 +1,6 @@
 #include "kv/homes.hpp"
 
+#include "kv/hand_over.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
 #include "kv/repair/door.hpp"
@@ -74,6 +75,10 @@ Task<Result<Pulled>> Homes::pull(PullOrder order, bool* source_failed) {
 
 Task<Result<Content>> Homes::content(ArcId arc) {
   return at_home(arc, home(arc).receiver->content(arc));
+}
+
+Task<Status> Homes::hand_over(std::shared_ptr<const cluster::View> view, ArcId arc) {
+  return at_home(arc, kv::hand_over(*home(arc).loop, *home(arc).store, std::move(view), arc));
 }
 
 Task<Status> Homes::drop(ArcId arc) { return at_home(arc, home(arc).receiver->drop(arc)); }

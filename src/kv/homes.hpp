@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -56,6 +57,8 @@ class Homes {
   Task<Status> expire(ArcId arc, std::string data_key, WallTime now);
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
   Task<Result<Content>> content(ArcId arc);
+  /// kv::hand_over().
+  Task<Status> hand_over(std::shared_ptr<const cluster::View> view, ArcId arc);
   Task<Status> drop(ArcId arc);
   Task<Status> forget_clock(ArcId arc);
   /// All arcs of which this node has something.

@@ -41,6 +41,10 @@ void merge_live(Object& local, const DotSet& seen, const Frame& frame, Change& c
       }
       ++theirs;
     } else {
+      if (has_ended_first(*theirs, *mine)) {
+        *mine = *theirs;
+        change.object_changed = true;
+      }
       merged.push_back(std::move(*mine));
       ++mine;
       ++theirs;

@@ -227,20 +227,33 @@ Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t
   static_cast<void>(co_await parts_.metadata.propose(std::move(command), deadline));
 }
 
-// What no list gives to this node any more. By then those who own it have what this node had, or
-// enough others did: see OldOwners for what they may do without.
+// What no list gives to this node any more.
 Task<void> Mover::drop_left() {
   dropping_ = true;
+  const Instant now = parts_.control.clock().now();
+  std::erase_if(not_taken_, [now](const auto& arc) { return arc.second <= now; });
   const std::vector<ArcId> held = co_await parts_.homes.arcs();
   for (const ArcId arc : held) {
     if (closing_) break;
-    const std::uint32_t arc_count = parts_.metadata.view()->ring().arc_count();
-    if (arc.arc_count() != arc_count) continue;
-    if (parts_.metadata.view()->replicas(arc.arc, arc.n).contains(parts_.self)) continue;
-    // Refused or failed: seen again at the next look.
-    static_cast<void>(co_await parts_.homes.drop(arc));
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    if (arc.arc_count() != view->ring().arc_count() || not_taken_.contains(arc)) continue;
+    if (!view->replicas(arc.arc, arc.n).contains(parts_.self)) co_await let_go(view, arc);
   }
   dropping_ = false;
+}
+
+// What is refused or fails is seen again at a later look.
+Task<void> Mover::let_go(std::shared_ptr<const cluster::View> view, ArcId arc) {
+  const Instant began = parts_.control.clock().now();
+  const Status taken = co_await parts_.homes.hand_over(view, arc);
+  if (!taken) {
+    const Instant now = parts_.control.clock().now();
+    not_taken_[arc] = now + try_again + rest_after(taken.error(), now - began);
+    co_return;
+  }
+  // Else it may have been this node's again meanwhile, and written to.
+  if (parts_.metadata.view()->changed_at(arc.arc) == view->changed_at(arc.arc))
+    static_cast<void>(co_await parts_.homes.drop(arc));
 }
 
 }  // namespace ouro::kv

@@ -3,8 +3,8 @@
 //
 // All of it follows from the cluster's state, so it may be cut off at any step: an arc in
 // write_both whose new list names this node is pulled from the old owners, and the log is told once
-// this copy covers theirs; an arc that no list gives to this node any more is dropped. (Rules R12
-// and R13 of the replication model; docs/topology.md.)
+// this copy covers theirs; an arc that no list gives to this node any more is handed over and
+// dropped. (Rules R12, R13 and R15 of the replication model; docs/topology.md.)
 #pragma once
 
 #include "cluster/arc_lists.hpp"
@@ -71,6 +71,7 @@ class Mover {
   Task<Result<std::uint64_t>> content_of(ring::Arc arc);
   Task<void> tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash);
   Task<void> drop_left();
+  Task<void> let_go(std::shared_ptr<const cluster::View> view, ArcId arc);
   bool may_tell_later(NodeId source, const Error& why);
 
   Parts parts_;
@@ -78,7 +79,8 @@ class Mover {
   std::map<ring::Arc, Transfer> under_way_;
   /// Sessions of arcs that another witness sees to, and since when.
   std::map<ring::Arc, std::pair<Epoch, Instant>> left_to_others_;
-  std::map<NodeId, Instant> silent_;  ///< Sources that look alive and do not answer: since when.
+  std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.
+  std::map<ArcId, Instant> not_taken_;  ///< Left arcs that no owner took: when to ask again.
   bool dropping_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above

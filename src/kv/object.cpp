@@ -27,13 +27,9 @@ std::uint64_t digest(const Object& object) {
     put_fixed(names, to_integer(sibling.dot.actor.node));
     put_fixed(names, sibling.dot.actor.boot);
     put_fixed(names, sibling.dot.counter);
+    if (sibling.removed) names.push_back('\0');
   }
   return hash64(names);
-}
-
-std::size_t drop_expired(Object& object, std::uint64_t now) {
-  return std::erase_if(object.live,
-                       [now](const Sibling& sibling) { return expired(sibling, now); });
 }
 
 std::size_t size_of(const Sibling& sibling) {

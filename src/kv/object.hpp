@@ -28,7 +28,10 @@ struct Receipt {
   std::uint64_t key = 0;      ///< hash64 of the idempotency key.
   std::uint64_t content = 0;  ///< content_hash() of the value.
   Dot dot;
-  std::uint32_t time = 0;  ///< Of the write, in seconds since 1970.
+  std::uint32_t time = 0;  ///< Of the write, in seconds since 1970; or `lapsed`.
+
+  /// It answers no retry any more, and still tells that a first attempt was replaced.
+  static constexpr std::uint32_t lapsed = 0;
 
   bool operator==(const Receipt&) const = default;
 };
@@ -44,10 +47,16 @@ struct Sibling {
   std::string idempotency_key;  ///< Of the write, if the client gave one.
   /// Of the latest writes that this one came after (see retries.hpp), oldest first.
   std::vector<Receipt> receipts = {};
-  /// No value, but what a delete leaves for a while of writes with idempotency keys (retries.hpp).
-  /// Replicas treat it like any other; nobody is shown it.
+  /// No value, but the remains that a delete, or the end of a value's time, leaves of writes with
+  /// idempotency keys (retries.hpp). Replicas treat it like any other; nobody is shown it.
   bool removed = false;
 };
+
+/// Of two copies with one dot: has `theirs` ended, and `mine` not yet? Then it takes its place, so
+/// that what one reader was told to be gone is shown to no other.
+inline bool has_ended_first(const Sibling& theirs, const Sibling& mine) {
+  return theirs.removed && !mine.removed;
+}
 
 /// The live values of a key, and the dots known dead for it that the replica's clock has not seen.
 /// A dot that the clock has seen and that is not live is dead, so a delete leaves nothing behind
@@ -64,17 +73,13 @@ struct Object {
 DotSet live_dots(const Object& object);
 
 /// Names the live set: two objects have the same digest if (and, but for a collision of 64 bits,
-/// only if) they have the same live dots.
+/// only if) they have the same live dots, and the same of them are remains.
 std::uint64_t digest(const Object& object);
 
 /// Is the value's time over at `now` (microseconds since 1970)?
 inline bool expired(const Sibling& sibling, std::uint64_t now) {
   return sibling.expires != 0 && sibling.expires <= now;
 }
-
-/// Drops the values whose time is over at `now` and says how many. Their dots stay seen, so no
-/// frame can bring them back.
-std::size_t drop_expired(Object& object, std::uint64_t now);
 
 /// Bytes that a value takes in a record, about.
 std::size_t size_of(const Sibling& sibling);

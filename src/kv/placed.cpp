@@ -59,7 +59,8 @@ std::optional<ArcId> parted(const cluster::View& view, ArcId arc, std::string_vi
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return std::nullopt;
   const std::uint32_t arcs = arc.arc_count();
-  const ArcId now{ring::arc_of(key->token, arcs), view.bucket(key->bucket).family(), arcs};
+  const unsigned family = view.bucket(key->bucket, key->generation).family();
+  const ArcId now{ring::arc_of(key->token, arcs), family, arcs};
   return now != arc && now.parent() == arc ? std::optional(now) : std::nullopt;
 }
 

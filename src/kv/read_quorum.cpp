@@ -27,7 +27,7 @@ std::vector<Sibling> join(const Object& left, const DotSet& left_context, const 
       if (!left_context.contains(r->dot)) live.push_back(*r);
       ++r;
     } else {
-      live.push_back(*l);
+      live.push_back(has_ended_first(*r, *l) ? *r : *l);
       ++l;
       ++r;
     }

@@ -30,7 +30,7 @@ Result<std::size_t> leave_out_expired(const Collaborators& with, ArcId arc,
   if (std::ranges::all_of(object.live, never_expires)) return std::size_t{0};
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return key.error();
-  const cluster::Conflicts conflicts = view->bucket(key->bucket).conflicts;
+  const cluster::Conflicts conflicts = view->bucket(key->bucket, key->generation).conflicts;
   return drop_expired(object, conflicts, time_to_drop(with, arc, as_of));
 }
 

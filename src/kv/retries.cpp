@@ -13,14 +13,23 @@ namespace {
 constexpr std::uint64_t second = 1'000'000;
 
 Receipt receipt_of(const Sibling& value) {
-  const std::uint64_t time = value.stamp.microseconds() / second;
+  const std::uint64_t time =
+      std::max<std::uint64_t>(value.stamp.microseconds() / second, Receipt::lapsed + 1);
   return {hash64(value.idempotency_key), content_hash(value), value.dot,
           static_cast<std::uint32_t>(time)};
 }
 
+std::uint64_t end_of_remains(const Sibling& value) {
+  return value.removed ? value.expires : value.stamp.microseconds() + remains_time;
+}
+
+bool has_lapsed(const Sibling& value, std::uint64_t now) {
+  return expired(value, now) && end_of_remains(value) <= now;
+}
+
 /// Does a receipt that `by` has for another attempt at `value` hold for this one too?
 bool replaces(const Sibling& by, const Sibling& value) {
-  // Who tries again after all that time writes anew: what a delete left may lie there for longer.
+  // Who tries again after all that time writes anew: remains may lie there for longer.
   if (by.removed) return !expired(by, value.stamp.microseconds());
   // Two values may each have come after another attempt at the other: then the later one stays.
   return later(by, value);
@@ -33,13 +42,29 @@ std::uint64_t content_hash(const Sibling& value) {
   return hash64(value.value.view(), hash64(value.content_type, hash64(value.meta)));
 }
 
-std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value) {
+std::optional<Sibling> remains_of(const Sibling& value) {
+  if (value.removed) return value;
+  if (value.receipts.empty() && value.idempotency_key.empty()) return std::nullopt;
+  Sibling remains;
+  remains.dot = value.dot;
+  remains.stamp = value.stamp;
+  remains.expires = end_of_remains(value);
+  remains.removed = true;
+  remains.receipts = value.receipts;
+  if (!value.idempotency_key.empty()) remains.receipts.push_back(receipt_of(value));
+  if (remains.receipts.size() > receipts_max) remains.receipts.erase(remains.receipts.begin());
+  return remains;
+}
+
+std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value,
+                                         std::uint64_t now) {
   if (value.idempotency_key.empty()) return std::nullopt;
   const std::uint64_t key = hash64(value.idempotency_key);
   // The first attempt, should there have been two at once.
   for (const Sibling& sibling : live) {
+    if (has_lapsed(sibling, now)) continue;
     for (const Receipt& receipt : sibling.receipts)
-      if (receipt.key == key)
+      if (receipt.key == key && receipt.time != Receipt::lapsed)
         return EarlierWrite{receipt.dot, receipt.content == content_hash(value)};
     if (sibling.idempotency_key == value.idempotency_key)
       return EarlierWrite{sibling.dot, content_hash(sibling) == content_hash(value)};
@@ -51,9 +76,12 @@ std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet
                                   std::uint64_t now) {
   std::vector<Receipt> receipts;
   for (const Sibling& sibling : live) {
-    if (!covered.contains(sibling.dot) || expired(sibling, now)) continue;
+    if (!covered.contains(sibling.dot)) continue;
+    const std::size_t first = receipts.size();
     receipts.insert(receipts.end(), sibling.receipts.begin(), sibling.receipts.end());
     if (!sibling.idempotency_key.empty()) receipts.push_back(receipt_of(sibling));
+    if (!has_lapsed(sibling, now)) continue;
+    for (std::size_t i = first; i < receipts.size(); ++i) receipts[i].time = Receipt::lapsed;
   }
   // Siblings have some in common.
   std::ranges::sort(receipts, {}, [](const Receipt& r) { return std::tuple(r.time, r.dot); });

@@ -3,7 +3,9 @@
 #include "kv/retries.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <tuple>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
@@ -11,6 +13,13 @@ namespace {
 /// Two attempts at one write: the second did not find the first, which was under way elsewhere.
 bool same_write(const Sibling& a, const Sibling& b) {
   return !a.idempotency_key.empty() && a.idempotency_key == b.idempotency_key && same_content(a, b);
+}
+
+bool winner_has_expired(const Object& object, std::uint64_t now) {
+  const Sibling* winner = nullptr;
+  for (const Sibling& value : object.live)
+    if (!value.removed && (winner == nullptr || later(value, *winner))) winner = &value;
+  return winner != nullptr && expired(*winner, now);
 }
 
 }  // namespace
@@ -41,18 +50,20 @@ std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Con
 }
 
 std::size_t drop_expired(Object& object, cluster::Conflicts conflicts, std::uint64_t now) {
-  const std::size_t before = object.live.size();
-  if (conflicts == cluster::Conflicts::lww) {
-    // What a delete left wins against nobody.
-    const auto order = [](const Sibling& a, const Sibling& b) {
-      return a.removed != b.removed ? a.removed : later(b, a);
-    };
-    const auto latest = std::ranges::max_element(object.live, order);
-    if (latest != object.live.end() && !latest->removed && expired(*latest, now))
-      object.live.clear();
+  const bool all = conflicts == cluster::Conflicts::lww && winner_has_expired(object, now);
+  std::size_t dropped = 0;
+  for (auto value = object.live.begin(); value != object.live.end();) {
+    if (value->removed || !(all || expired(*value, now))) {
+      ++value;
+      continue;
+    }
+    ++dropped;
+    if (std::optional<Sibling> remains = remains_of(*value))
+      *value++ = std::move(*remains);
+    else
+      value = object.live.erase(value);
   }
-  drop_expired(object, now);
-  return before - object.live.size();
+  return dropped;
 }
 
 }  // namespace ouro::kv

@@ -28,7 +28,7 @@ std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Con
 
 /// Drops the values that are not to be shown any more because of the time, and says how many. Where
 /// the last writer wins those that lost against an expired value go with it: they must not come
-/// back.
+/// back. Their dots stay seen, so no frame can bring them back. Remains (kv/retries.hpp) stay.
 std::size_t drop_expired(Object& object, cluster::Conflicts conflicts, std::uint64_t now);
 
 /// Would a client take one for the other?

@@ -2,6 +2,7 @@
 
 #include "kv/batch/bundle.hpp"
 #include "kv/epochs.hpp"
+#include "kv/hand_over.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/repair/answers.hpp"
@@ -130,6 +131,8 @@ Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
     const auto answered = co_await with_.homes.answer_transfer(from, std::move(request), deadline);
     co_return answered.value_or(refusal());
   }
+  if (request.kind == static_cast<std::uint16_t>(HandOverKind::take))
+    co_return co_await answer_hand_over(with_.homes, from, std::move(request), deadline);
   if (is_hint_request(request.kind))
     co_return co_await with_.hints.answer(std::move(request), deadline);
   if (is_repair_request(request.kind))

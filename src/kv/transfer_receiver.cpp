@@ -37,7 +37,7 @@ bool passes(ErrorCode code) {
          code == ErrorCode::not_found;
 }
 
-Error malformed(std::string_view what) {
+Error bad_chunk(std::string_view what) {
   return {ErrorCode::corruption, "a chunk of an arc's stream: " + std::string(what)};
 }
 
@@ -88,15 +88,15 @@ DotSet take_passed(Chunk& chunk) {
 /// A chunk must lie in its arc and behind its start, whatever its sender believes.
 Status check_chunk(const Chunk& chunk, const engine::Range& arc, const std::string& start,
                    const DotSet& missing) {
-  if (!chunk.end.empty() && chunk.end <= start) return malformed("it leads backwards");
+  if (!chunk.end.empty() && chunk.end <= start) return bad_chunk("it leads backwards");
   if (!chunk.end.empty() && !arc.end.empty() && chunk.end > arc.end)
-    return malformed("it leads out of the arc");
+    return bad_chunk("it leads out of the arc");
   for (const ChunkEntry& entry : chunk.entries) {
     const bool elsewhere = entry.data_key.empty() && entry.size == 0 && start.empty();
     const bool inside = entry.data_key >= arc.start && entry.data_key >= start &&
                         (arc.end.empty() || entry.data_key < arc.end);
-    if (!inside && !elsewhere) return malformed("a key does not belong in it");
-    if (!missing.covers(entry.names)) return malformed("it names dots that were not asked for");
+    if (!inside && !elsewhere) return bad_chunk("a key does not belong in it");
+    if (!missing.covers(entry.names)) return bad_chunk("it names dots that were not asked for");
   }
   return {};
 }

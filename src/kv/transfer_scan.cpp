@@ -62,9 +62,9 @@ Result<Beyond> beyond_clock(const ArcSnapshot& at, const std::string& start) {
 Result<bool> belongs(const ArcSnapshot& at, std::string_view key) {
   const Result<DataKey> parsed = parse_data_key(key);
   if (!parsed) return parsed.error();
-  const cluster::BucketProperties& bucket = at.view->bucket(parsed->bucket);
   // What a dropped bucket left belongs nowhere: it is removed by itself.
-  return bucket.family() == at.arc.n && parsed->generation >= bucket.generation;
+  return family_of(*at.view, *parsed) == at.arc.n &&
+         !at.view->is_past(parsed->bucket, parsed->generation);
 }
 
 Result<std::string> record_with_passed(const ArcSnapshot& at, const std::string& key,
@@ -120,7 +120,7 @@ std::uint64_t content_hash(std::string_view key, const Object& object) {
 }  // namespace
 
 unsigned family_of(const cluster::View& view, const DataKey& key) {
-  return view.bucket(key.bucket).family();
+  return view.bucket(key.bucket, key.generation).family();
 }
 
 engine::Range arc_range(ArcId arc) {

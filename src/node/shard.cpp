@@ -39,6 +39,13 @@ void tell_finding(const std::string& finding) {
   spdlog::error("msg=\"replicas differ\" what=\"{}\"", finding);
 }
 
+void tell_refused(const kv::KeyName& name, const kv::Failure& why) {
+  spdlog::warn(
+      "msg=\"a key of before its bucket was configured is kept aside until the bucket takes it\" "
+      "bucket={} key={:?} why={:?}",
+      name.bucket, name.key, why.detail);
+}
+
 }  // namespace
 
 Shard::Shard(Loop& on, std::size_t at, Parts parts)
@@ -128,14 +135,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   }
   dispatcher = std::make_unique<Dispatcher>(*many, documents);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *homes);
-  if (index == 0) {
-    const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *store,
-                                        parts_.self.node};
-    closer = std::make_unique<kv::BootCloser>(leading);
-    kv::NameCloser::Limits limits;
-    limits.kept = parts_.repair.old_names;
-    name_closer = std::make_unique<kv::NameCloser>(leading, limits);
-  }
+  if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
     std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
@@ -174,6 +174,20 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   guard = std::make_unique<api::Guard>(*http, door, loop.clock());
 }
 
+/// What a node needs once.
+void Shard::build_for_node(const kv::Collaborators& with) {
+  const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *store,
+                                      parts_.self.node};
+  closer = std::make_unique<kv::BootCloser>(leading);
+  kv::NameCloser::Limits limits;
+  limits.kept = parts_.repair.old_names;
+  name_closer = std::make_unique<kv::NameCloser>(leading, limits);
+  former_keys = std::make_unique<kv::FormerKeys>(
+      kv::FormerKeys::Parts{with, *store, parts_.db, parts_.transfer_lane, tell_refused});
+  roll_call = std::make_unique<kv::RollCall>(kv::RollCall::Parts{
+      with, parts_.hint_arrivals, parts_.horizon, *former_keys, parts_.repair.interval});
+}
+
 Task<void> Shard::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
@@ -197,6 +211,7 @@ Task<void> Shard::start() {
   if (closer) closer->start();
   if (name_closer) name_closer->start();
   if (sweep) sweep->start();
+  if (roll_call) roll_call->start();
   co_return;
 }
 
@@ -277,6 +292,7 @@ Task<void> Shard::close() {
   beat_timer_->wake();
   settle_timer_->wake();
   many->close();
+  if (roll_call) co_await roll_call->close();
   co_await hint_courier->close();
   if (closer) co_await closer->close();
   if (name_closer) co_await name_closer->close();

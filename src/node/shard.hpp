@@ -27,6 +27,7 @@
 #include "kv/repair/examiner.hpp"
 #include "kv/repair/name_closer.hpp"
 #include "kv/repair/refill_door.hpp"
+#include "kv/repair/roll_call.hpp"
 #include "kv/scan/many_keys.hpp"
 #include "kv/slow_requests.hpp"
 #include "kv/statistics.hpp"
@@ -135,12 +136,15 @@ class Shard {
   std::unique_ptr<kv::BootCloser> closer;
   std::unique_ptr<kv::NameCloser> name_closer;
   std::unique_ptr<kv::BucketSweep> sweep;
+  std::unique_ptr<kv::FormerKeys> former_keys;
+  std::unique_ptr<kv::RollCall> roll_call;
   std::unique_ptr<api::Handler> http;
   std::unique_ptr<api::Guard> guard;
 
  private:
   void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                    api::Observatory& observatory);
+  void build_for_node(const kv::Collaborators& with);
   Task<void> beat();
   Task<void> settle_regularly();
   Task<void> watch_queue();

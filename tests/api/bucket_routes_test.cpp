@@ -117,11 +117,13 @@ TEST_CASE("a new bucket is made as it is wanted while a node is down") {
   const auto content = [&] {
     return std::get<cluster::SetBucket>(*bench.administration.asked).content;
   };
-  for (const char* body : {R"({"n":2})", R"({"placement":"/"})", R"({"r":1,"w":3})"}) {
+  for (const char* body : {R"({"n":2})", R"({"placement":"/"})"}) {
     CAPTURE(body);
     CHECK(bench.ask(HttpMethod::put, "/v1/buckets/users", body).status == 201);
-    CHECK(content() == cluster::BucketContent::nothing);
+    CHECK(content() == cluster::BucketContent::unseen);
   }
+  CHECK(bench.ask(HttpMethod::put, "/v1/buckets/users", R"({"r":1,"w":3})").status == 201);
+  CHECK(content() == cluster::BucketContent::nothing);
   // Not while so many are down as can acknowledge a write among themselves.
   state.defaults.w = 1;
   CHECK(bench.ask(HttpMethod::put, "/v1/buckets/users", R"({"n":2})").status == 409);

@@ -310,5 +310,21 @@ TEST_CASE("epochs that change no bucket have them in common, and no other epoch 
   CHECK(before.bucket("b").w == 3);
 }
 
+TEST_CASE("a bucket that began anew while a node was silent keeps its former generation") {
+  State state = founded(4);
+  done(state, SetBucket{"b", properties(2), BucketContent::unseen});
+  done(state, with_keys(4));
+  Result<State> decoded = decode_state(encode_state(state));
+  REQUIRE(decoded.has_value());
+  carry_through(*decoded);
+  const View view = view_of(*decoded);
+  CHECK_FALSE(view.is_past("b", 1));
+  CHECK(view.bucket("b", 1).n == 3);
+  CHECK(view.bucket("b", 2).n == 4);
+  SECTION("until it is truncated") { done(state, TruncateBucket{"b"}); }
+  SECTION("or dropped") { done(state, DropBucket{"b"}); }
+  CHECK(view_of(state).is_past("b", 1));
+}
+
 }  // namespace
 }  // namespace ouro::cluster

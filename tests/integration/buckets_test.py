@@ -111,6 +111,21 @@ class ThreeNodesTest(Case):
     """No node is left that could stand in for another."""
     size = 3
 
+    def test_a_key_that_only_a_dead_node_has_follows_its_new_bucket(self):
+        alone = self.cluster.node("n3")
+        for name in ("n1", "n2"):
+            self.cluster.kill(name)
+        cluster.wait_until(lambda: alone.put("a/k", "v", bucket="late", query="?w=1").status in (200, 201, 204),
+                           10, "it takes the write alone")
+        self.cluster.kill("n3")
+        for name in ("n1", "n2"):
+            self.cluster.start_node(name)
+        cluster.wait_until(lambda: self.first.ask("PUT", "/v1/buckets/late", '{"placement":"/"}').status in (200, 201),
+                           30, "the bucket is made without it")
+        self.assertEqual(self.first.get("a/k", bucket="late").status, 404)
+        self.cluster.start_node("n3")
+        cluster.wait_until(lambda: self.first.get("a/k", bucket="late").body == b"v", 90, "the key has followed")
+
     def test_a_node_killed_half_way_takes_nothing_away(self):
         with Load(self.cluster.nodes[:2]) as load:
             time.sleep(1)

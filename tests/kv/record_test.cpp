@@ -1,6 +1,7 @@
 #include "base/random.hpp"
 #include "kv/object.hpp"
 #include "kv/request.hpp"
+#include "kv/shown.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -198,7 +199,7 @@ TEST_CASE("values whose time is over are dropped, others stay") {
   Object values = object({dot(n0, 1), dot(n0, 2), dot(n0, 3)});
   values.live[0].expires = 99;
   values.live[1].expires = 101;
-  CHECK(drop_expired(values, 100) == 1);
+  CHECK(drop_expired(values, cluster::Conflicts::siblings, 100) == 1);
   CHECK(dots_of(values.live) == std::vector<Dot>{dot(n0, 2), dot(n0, 3)});
   CHECK(live_dots(values) == DotSet{dot(n0, 2), dot(n0, 3)});
 }

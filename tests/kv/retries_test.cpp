@@ -1,5 +1,9 @@
 #include "kv/retries.hpp"
 
+#include "kv/expiry.hpp"
+#include "kv/merge.hpp"
+#include "kv/read_quorum.hpp"
+#include "kv/shown.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -12,38 +16,42 @@ Sibling named(Dot dot, std::string key, std::string value = "value") {
   return made;
 }
 
+std::optional<EarlierWrite> found(const std::vector<Sibling>& live, const Sibling& value) {
+  return find_earlier(live, value, 0);
+}
+
 const Dot a = dot(n0, 1), b = dot(n0, 2), c = dot(n1, 1);
 
 TEST_CASE("a retry finds its own write by the idempotency key") {
   const std::vector<Sibling> live{named(a, "order-1"), named(c, "order-2")};
-  const auto earlier = find_earlier(live, named(b, "order-2"));
+  const auto earlier = found(live, named(b, "order-2"));
   REQUIRE(earlier);
   CHECK(earlier->dot == c);
   CHECK(earlier->same);
-  CHECK_FALSE(find_earlier(live, named(b, "order-3")));
+  CHECK_FALSE(found(live, named(b, "order-3")));
 }
 
 TEST_CASE("writes without an idempotency key are never taken for each other") {
-  CHECK_FALSE(find_earlier({sibling(a)}, sibling(b)));
+  CHECK_FALSE(found({sibling(a)}, sibling(b)));
 }
 
 TEST_CASE("the same key with other content is another write") {
-  CHECK_FALSE(find_earlier({named(a, "order-1")}, named(b, "order-1", "other"))->same);
+  CHECK_FALSE(found({named(a, "order-1")}, named(b, "order-1", "other"))->same);
   Sibling typed = named(b, "order-1");
   typed.content_type = "text/html";
-  CHECK_FALSE(find_earlier({named(a, "order-1")}, typed)->same);
+  CHECK_FALSE(found({named(a, "order-1")}, typed)->same);
 }
 
 TEST_CASE("a delete is known by its idempotency key, and taken for no write") {
   Sibling gone = named(a, "order-1", "");
   gone.removed = true;
   Sibling again = named(b, "order-1", "");
-  CHECK_FALSE(find_earlier({gone}, again)->same);
+  CHECK_FALSE(found({gone}, again)->same);
   again.removed = true;
-  CHECK(find_earlier({gone}, again)->same);
+  CHECK(found({gone}, again)->same);
   Sibling next = sibling(c);
   next.receipts = receipts_for({gone}, DotSet{a}, 0);
-  CHECK(find_earlier({next}, again)->same);
+  CHECK(found({next}, again)->same);
 }
 
 TEST_CASE("a write is known by its receipt when another has taken its place") {
@@ -51,9 +59,9 @@ TEST_CASE("a write is known by its receipt when another has taken its place") {
   next.receipts = receipts_for({named(a, "order-1")}, DotSet{a}, 0);
   Sibling last = sibling(c);
   last.receipts = receipts_for({next}, DotSet{b}, 0);
-  CHECK(find_earlier({last}, named(dot(n1, 9), "order-1"))->dot == a);
-  CHECK(find_earlier({last}, named(dot(n1, 9), "order-2"))->dot == b);
-  CHECK_FALSE(find_earlier({last}, named(dot(n1, 9), "order-1", "other"))->same);
+  CHECK(found({last}, named(dot(n1, 9), "order-1"))->dot == a);
+  CHECK(found({last}, named(dot(n1, 9), "order-2"))->dot == b);
+  CHECK_FALSE(found({last}, named(dot(n1, 9), "order-1", "other"))->same);
 }
 
 TEST_CASE("only what a write came after leaves it receipts") {
@@ -77,7 +85,7 @@ std::vector<Sibling> written(int times, std::uint64_t microseconds_apart) {
 }
 
 bool known(const std::vector<Sibling>& live, int number) {
-  return find_earlier(live, named(dot(n1, 99), "order-" + std::to_string(number))).has_value();
+  return found(live, named(dot(n1, 99), "order-" + std::to_string(number))).has_value();
 }
 
 TEST_CASE("the latest receipts are kept, however old they are") {
@@ -119,8 +127,15 @@ TEST_CASE("who tries again when a delete's receipts have expired writes anew") {
   gone.receipts = receipts_for({named(b, "order-1")}, DotSet{b}, 0);
   late.stamp = {100 << 10};
   CHECK(replaced_attempts({late, gone}).empty());
-  CHECK(receipts_for({gone}, DotSet{c}, 99).size() == 1);
-  CHECK(receipts_for({gone}, DotSet{c}, 100).empty());
+  CHECK(find_earlier({gone}, late, 99));
+  CHECK_FALSE(find_earlier({gone}, late, 100));
+  SECTION("also behind a later value, which still tells that the first attempt was replaced") {
+    Sibling next = sibling(dot(n1, 2));
+    next.stamp = late.stamp;
+    next.receipts = receipts_for({gone}, DotSet{c}, 100);
+    CHECK_FALSE(find_earlier({next}, late, 100));
+    CHECK(replaced_attempts({named(a, "order-1"), next}) == DotSet{a});
+  }
 }
 
 TEST_CASE("of two values that each came after another attempt at the other the later one stays") {
@@ -129,6 +144,62 @@ TEST_CASE("of two values that each came after another attempt at the other the l
   two.receipts = receipts_for({named(b, "order-1")}, DotSet{b}, 0);
   two.stamp = {1};
   CHECK(replaced_attempts({one, two}) == DotSet{a});
+}
+
+/// A value that expires at 100, and came after another.
+Object short_lived() {
+  Sibling value = named(b, "order-2");
+  value.expires = 100;
+  value.receipts = receipts_for({named(a, "order-1")}, DotSet{a}, 0);
+  return {{value}, {}};
+}
+
+Object ended(cluster::Conflicts conflicts = cluster::Conflicts::siblings) {
+  Object object = short_lived();
+  REQUIRE(drop_expired(object, conflicts, 100) == 1);
+  return object;
+}
+
+TEST_CASE("a value whose time is over leaves its receipts, and nothing to be shown") {
+  for (const auto conflicts : {cluster::Conflicts::siblings, cluster::Conflicts::lww}) {
+    Object object = ended(conflicts);
+    CHECK(shown(object.live, conflicts, 0).empty());
+    CHECK(object.live.at(0).value.empty());
+    CHECK(find_earlier(object.live, named(c, "order-1"), 100).value().dot == a);
+    CHECK(find_earlier(object.live, named(c, "order-2"), 100).value().same);
+    CHECK_FALSE(find_earlier(object.live, named(c, "order-2"), remains_time));
+    CHECK(drop_expired(object, conflicts, 2 * remains_time) == 0);
+  }
+}
+
+TEST_CASE("remains take the place of their value, and never the other way round") {
+  DotSet seen{a, b};
+  Object here = short_lived();
+  CHECK(merge(here, seen, frame_of(ended(), seen, {})).object_changed);
+  CHECK_FALSE(merge(here, seen, frame_of(short_lived(), seen, {})).object_changed);
+  CHECK(here.live.at(0).removed);
+}
+
+TEST_CASE("a reader who meets a value and its remains is shown nothing") {
+  ReadQuorum read({{n0, true, false}, {n1, true, false}}, 2);
+  read.add_data(n0, short_lived(), DotSet{a, b});
+  read.add_digest(n1, digest(ended()), DotSet{a, b});
+  REQUIRE(read.state() == ReadState::need_data);
+  read.add_data(n1, ended(), DotSet{a, b});
+  CHECK(shown(read.answer().live, cluster::Conflicts::siblings, 0).empty());
+}
+
+TEST_CASE("compactions keep receipts until all members were heard after their time") {
+  for (const Object& object : {short_lived(), ended()}) {
+    std::string record;
+    for (const SharedBytes& piece : encode_record(object)) record.append(piece.view());
+    ExpiryHorizon horizon;
+    horizon.advance(1000 * remains_time);
+    horizon.heard_all(remains_time - 1);
+    CHECK_FALSE(horizon.passed(record));
+    horizon.heard_all(remains_time);
+    CHECK(horizon.passed(record));
+  }
 }
 
 }  // namespace

@@ -231,16 +231,32 @@ TEST_CASE("so it has when all replicas are there again and know nothing of it") 
   c.check_kept(other);
 }
 
+void write_cut_off(Cluster& c, NodeId alone, std::string value) {
+  c.world.network().isolate(alone);
+  c.world.scheduler().run_for(4s);
+  kv::Put put{{"test", "k1"}, SharedBytes(std::move(value)), "text/plain", {}, 1, {}};
+  auto task = c.world.put(alone, std::move(put), 5s);
+  const auto written = sim::run(c.world.scheduler(), sim::outside, std::move(task), 10s);
+  REQUIRE((written && *written && (**written).has_value()));
+}
+
+TEST_CASE("a key that turns up in a bucket which does not take it is kept until it does",
+          "[S-36]") {
+  Cluster c(3);
+  write_cut_off(c, n3, "too long");
+  REQUIRE(c.configure(n1, R"({"n":2,"value_max":4})") == 201);
+  c.world.network().heal();
+  c.world.scheduler().run_for(60s);
+  CHECK(c.get(n1, 1) == "none or many");
+  REQUIRE(c.configure(n1, R"({"n":2})") == 200);
+  CHECK(c.world.wait(60s, [&] { return c.get(n1, 1) == "too long"; }));
+}
+
 TEST_CASE("a bucket stays where it is while the only node that knows of its key is cut off") {
   Hinted c;
   const NodeId alone = c.owners[0], other = c.owners[1];
   REQUIRE(c.configure(other, "{}") == 201);
-  c.world.network().isolate(alone);
-  c.world.scheduler().run_for(4s);
-  kv::Put put{{"test", "k1"}, SharedBytes(std::string("v")), "text/plain", {}, 1, {}};
-  auto task = c.world.put(alone, std::move(put), 5s);
-  const auto written = sim::run(c.world.scheduler(), sim::outside, std::move(task), 10s);
-  REQUIRE((written && *written && (**written).has_value()));
+  write_cut_off(c, alone, "v");
   CHECK(c.configure(other, R"({"placement":"/"})") == 409);
   CHECK(c.configure(other, R"({"n":4})") == 409);
   c.world.network().heal();

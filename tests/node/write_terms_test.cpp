@@ -308,6 +308,21 @@ TEST_CASE("a retry finds its own write, through whichever node it comes") {
   }
 }
 
+TEST_CASE("a retry finds its own write behind a later value that has expired") {
+  Cluster three;
+  kv::Put put = three.write("v"), brief = three.write("brief");
+  put.terms.idempotency_key = "order-1";
+  brief.ttl_seconds = 1;
+  const auto first = three.put(n1, put);
+  REQUIRE((first && three.put(n2, brief)));
+  three.world.scheduler().run_for(5s);
+  REQUIRE(three.values(n3, 3).empty());
+  const auto again = three.put(n3, put);
+  REQUIRE(again.has_value());
+  CHECK(again->etag == first->etag);
+  CHECK(three.values(n1, 3).empty());
+}
+
 TEST_CASE("a first attempt that was cut off does not come back once its retry was replaced") {
   const auto conflicts = GENERATE(cluster::Conflicts::siblings, cluster::Conflicts::lww);
   Cluster three([=](auto& bucket) { bucket.conflicts = conflicts; });

@@ -9,5 +9,6 @@ suites += {'scenarios': [
     'lost_copies_test.cpp',
     'quorums_test.cpp',
     'repair_test.cpp',
+    'silent_nodes_test.cpp',
     'stage.cpp',
   ), [node, sim]]}

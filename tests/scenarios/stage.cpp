@@ -89,6 +89,7 @@ kv::Outcome<kv::Written> Stage::put(NodeId at, const std::string& key, const std
   kv::Put put{{"b", key}, SharedBytes(value), "text/plain", terms.context, terms.w, {}};
   put.terms.pw = terms.pw;
   put.ttl_seconds = terms.ttl;
+  put.terms.idempotency_key = terms.idempotency_key;
   put.meta = terms.meta;
   return run(world.put(at, std::move(put), patience));
 }

@@ -39,6 +39,7 @@ struct Terms {
   std::optional<unsigned> pw = {};
   std::optional<std::uint64_t> ttl = {};
   std::string meta = {};
+  std::string idempotency_key = {};
 };
 
 class Stage {

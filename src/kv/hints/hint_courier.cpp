@@ -300,7 +300,7 @@ HintRoute HintCourier::route(const HintRow& row) const {
   const unsigned written_for = key->n;
   if (const Result<DataKey> data_key = parse_data_key(hint_data_key(row.value))) {
     HintRoute nowhere;
-    nowhere.past = data_key->generation < view->bucket(data_key->bucket).generation;
+    nowhere.past = view->is_past(data_key->bucket, data_key->generation);
     if (nowhere.past) return nowhere;
     const ArcId named{view->arc_of(key->token), key->n, view->ring().arc_count()};
     key->n = parted(*view, named, hint_data_key(row.value)).value_or(named).n;

@@ -40,6 +40,14 @@ Task<Status> pause_at(HintCourier& courier, std::optional<NodeId> target, bool p
   co_return Status();
 }
 
+Task<void> level_at(HintDesk::Shelf at, NodeId target, Instant until,
+                    std::shared_ptr<Inbox<Lacking>> told) {
+  Task<Lacking> waiting =
+      on_executor(at.loop->executor(), at.repair->wait_for_level(target, until));
+  const Lacking lacking = co_await std::move(waiting);
+  told->send(lacking);
+}
+
 void add(HintReport& sum, HintReport part) {
   for (HintTarget& target : part.targets) sum.targets.push_back(std::move(target));
   sum.stored_total += part.stored_total;
@@ -111,6 +119,7 @@ Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
   for (const cluster::Node& node : view->nodes()) {
     // Nobody keeps hints for itself.
     if (node.id == parts_.self || node.id == order.target) continue;
+    if (order.verb == HintControl::Verb::sync && !view->may_hold(node)) continue;
     parts_.nursery.spawn(ask(parts_.loop.peers(), node.id, encode(order), deadline, answers));
     ++asked;
   }
@@ -165,13 +174,16 @@ Task<Status> HintDesk::bring_level(NodeId target, Instant deadline) {
   const Status delivered = co_await std::move(syncing);
   if (target == parts_.self) co_return delivered;
   Lacking all;
-  for (const Shelf& part : parts_.shelves) {
-    Task<Lacking> waiting =
-        on_executor(part.loop->executor(), part.repair->wait_for_level(target, until));
-    const Lacking some = co_await std::move(waiting);
-    all.away = all.away || some.away;
-    all.writes += some.writes;
-    all.unknown += some.unknown;
+  // All loops at once: each takes a round of comparisons.
+  const auto told = std::make_shared<Inbox<Lacking>>(parts_.loop.clock());
+  for (const Shelf& part : parts_.shelves)
+    parts_.nursery.spawn(level_at(part, target, until, told));
+  for (std::size_t left = parts_.shelves.size(); left > 0; --left) {
+    const std::optional<Lacking> some = co_await told->next(deadline);
+    if (!some) co_return Error{ErrorCode::timeout, "this node is too busy to tell"};
+    all.away = all.away || some->away;
+    all.writes += some->writes;
+    all.unknown += some->unknown;
   }
   if (delivered && all == Lacking()) co_return Status();
   co_return Error{ErrorCode::timeout, what_is_missing(delivered, all)};

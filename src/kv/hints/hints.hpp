@@ -66,8 +66,9 @@ class Hints {
   virtual Task<Status> pause(std::optional<NodeId> target, bool paused, Instant deadline) = 0;
 
   /// Completes when the target durably has everything that any member had, or kept for it, at the
-  /// time of the call: also writes of which no hint was kept. Error timeout: not yet, and what is
-  /// missing as far as it is known; unreachable: a member that may have more did not answer.
+  /// time of the call: also writes of which no hint was kept. Members that were declared lost are
+  /// not asked. Error timeout: not yet, and what is missing as far as it is known; unreachable: a
+  /// member that may have more did not answer.
   virtual Task<Status> sync(NodeId target, Instant deadline) = 0;
 };
 

@@ -31,7 +31,7 @@ struct ArcAgreement {
   bool operator==(const ArcAgreement&) const = default;
 };
 struct Agreement {
-  bool keeps_hints = false;        ///< They may hold what no owner has.
+  bool keeps_hints = false;        ///< Or left arcs: they may hold what no owner has.
   std::vector<ArcAgreement> arcs;  ///< That the node owns.
 };
 

@@ -44,7 +44,7 @@ namespace ouro::kv {
 struct Lacking {
   bool away = false;         ///< It cannot be reached.
   std::uint64_t writes = 0;  ///< That it lacked when it was last compared.
-  std::size_t unknown = 0;   ///< Arcs that were not compared since.
+  std::size_t unknown = 0;   ///< Arcs that were not compared since, or not handed over yet.
   bool operator==(const Lacking&) const = default;
 };
 
@@ -119,6 +119,7 @@ class AntiEntropy {
   void take(NodeId peer, Instant asked, std::vector<ArcClock> sent, Compared compared);
   void miss(NodeId peer);
   std::vector<ArcId> next_arcs(NodeId peer);
+  std::vector<ArcId> left_arcs() const;
   std::vector<ArcClock> clocks_shared_with(NodeId peer) const;
   Lacking lacking(NodeId peer, const std::vector<ArcClock>& had, Instant since) const;
   std::vector<DuePull> due_pulls() const;

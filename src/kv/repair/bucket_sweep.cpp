@@ -71,7 +71,7 @@ Result<FoundKeys> left_keys(engine::Db& db, const cluster::View& view, const std
     visited += rows->key().size() + rows->value().size();
     const Result<DataKey> key = parse_data_key(rows->key());
     if (!key) return key.error();
-    if (key->generation < view.bucket(key->bucket).generation) found.keys.emplace_back(rows->key());
+    if (view.is_past(key->bucket, key->generation)) found.keys.emplace_back(rows->key());
   }
   if (const Status status = rows->status(); !status) return status.error();
   return found;

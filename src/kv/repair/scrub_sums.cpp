@@ -21,10 +21,11 @@ constexpr std::size_t key_bytes_max = 64 * 1024;
 std::size_t leaf_of(ring::Token token, ArcId arc) { return (token << arc.bits) >> 56; }
 
 /// Of all that the record says. Left out is what owners learn and drop each at its own moment: dots
-/// known dead, and values whose time is over, by the rule by which they are dropped.
+/// known dead, remains, and values whose time is over, by the rule by which they are dropped.
 std::uint64_t hash_of(std::string_view key, Object object, cluster::Conflicts conflicts,
                       WallTime as_of) {
   drop_expired(object, conflicts, as_of + expiry_margin);
+  std::erase_if(object.live, [](const Sibling& sibling) { return sibling.removed; });
   if (object.live.empty()) return 0;
   object.rest = DotSet();
   std::uint64_t hash = hash64(key);

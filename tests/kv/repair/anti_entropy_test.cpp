@@ -360,5 +360,15 @@ TEST_CASE("a late frame of a closed run brings nothing back", "[repair][T4]") {
   check_equal(t.a(), t.j());
 }
 
+TEST_CASE("a node that has not handed over an arc yet holds up the closing of runs", "[repair]") {
+  Owners t;
+  const auto holds_up = [&] { return t.a().run(t.a().repair().agree({}))->keeps_hints; };
+  CHECK_FALSE(holds_up());
+  LocalWrite write = t.a().write_of(0, "v");
+  write.arc = other_n;  // in no list of the view
+  REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
+  CHECK(holds_up());
+}
+
 }  // namespace
 }  // namespace ouro::kv

@@ -1,0 +1,147 @@
+#include "kv/repair/former_keys.hpp"
+
+#include "kv/context.hpp"
+#include "kv/names.hpp"
+#include "kv/on_lane.hpp"
+#include "kv/placed.hpp"
+#include "kv/shown.hpp"
+#include "kv/tables.hpp"
+#include "kv/transfer_scan.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+namespace {
+
+constexpr Duration moved_within = std::chrono::seconds(5);
+
+bool is_first_living_owner(const cluster::View& view, ArcId arc, NodeId self) {
+  for (const NodeId owner : view.replicas(arc.arc, arc.n).reads)
+    if (!view.node(owner)->lost) return owner == self;
+  return false;
+}
+
+/// Of a value that has time left at `now`, rounded up; 0: for ever.
+std::uint64_t seconds_left(const Sibling& value, WallTime now) {
+  constexpr WallTime one = 1'000'000;
+  return value.expires == 0 ? 0 : (value.expires - now + one - 1) / one;
+}
+
+}  // namespace
+
+struct FormerKeys::Key {
+  KeyName name;
+  Placed present;
+  // Where it is in the former generation:
+  ArcId arc;
+  std::string data_key;
+
+  Key(const std::shared_ptr<const cluster::View>& view, KeyName of)
+      : name(std::move(of)), present(place(view, name)) {
+    const cluster::BucketProperties& defaults = view->defaults();
+    const ring::Token token = ring::token_of(view->hash_seed(), name.bucket,
+                                             ring::placement_part(name.key, defaults.placement));
+    arc = {view->arc_of(token), defaults.family(), view->ring().arc_count()};
+    data_key = kv::data_key({token, name.bucket, present.bucket->former, name.key});
+  }
+};
+
+bool FormerKeys::may_exist(const cluster::View& view) {
+  return std::ranges::any_of(view.parts().buckets,
+                             [](const auto& bucket) { return bucket.second.former != 0; });
+}
+
+Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view) {
+  Status all;
+  for (const auto& bucket : view->parts().buckets) {
+    if (bucket.second.former == 0) continue;
+    const Status moved = co_await move_bucket(view, bucket.first);
+    if (!moved) all = moved;
+  }
+  co_return all;
+}
+
+Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
+                                     std::string bucket) {
+  const std::string prefix = names_prefix(bucket, view->bucket(bucket).former);
+  engine::Range names{prefix, prefix_end(prefix)};
+  Status all;
+  while (names.start != names.end) {
+    auto work = [&db = parts_.db, names] {
+      return rows_between(db, names_table, names, ScanLimits());
+    };
+    auto looking = on_lane<FoundKeys>(parts_.lane, std::move(work));
+    const Result<FoundKeys> found = co_await std::move(looking);
+    if (!found) co_return found.error();
+    for (const std::string& row : found->keys) {
+      if (closing_) co_return Error{ErrorCode::closed, "this node ends"};
+      if (parts_.with.metadata.view()->epoch() != view->epoch())
+        co_return Error{ErrorCode::stale_epoch, "the keys may have other owners by now"};
+      const Key key(view, {bucket, row.substr(prefix.size())});
+      if (!is_first_living_owner(*view, key.arc, parts_.with.self)) continue;
+      const Status moved = co_await move_key(key);
+      if (!moved) all = moved;
+    }
+    names.start = found->end;
+  }
+  co_return all;
+}
+
+Task<Status> FormerKeys::move_key(const Key& key) {
+  const Collaborators& with = parts_.with;
+  co_await with.governor.admit(Governor::item_cost);
+  const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Patience());
+  if (!local) co_return local.error();
+  const cluster::Conflicts conflicts = key.present.view->defaults().conflicts;
+  const std::vector<const Sibling*> values = shown(local->object.live, conflicts, with.time());
+  if (values.empty()) co_return Status();
+  for (const Sibling* const value : values) {
+    co_await with.governor.admit(value->value.size());
+    const Outcome<void> written = co_await write_anew(key, *value);
+    if (written) continue;
+    if (written.error().retryable) co_return Error{ErrorCode::busy, written.error().detail};
+    parts_.refused(key.name, written.error());
+    co_return Status();
+  }
+  LocalWrite removal;  // anti-entropy spreads it
+  removal.arc = key.arc;
+  removal.data_key = key.data_key;
+  removal.context = live_dots(local->object);
+  removal.epoch = with.metadata.view()->epoch();
+  const Result<Coordinated> removed = co_await with.homes.coordinate(std::move(removal));
+  if (!removed) co_return removed.error();
+  co_return Status();
+}
+
+Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value) {
+  const Instant deadline = parts_.with.loop.clock().now() + moved_within;
+  // It gets a new stamp, by which it would win against what was written after it.
+  if (key.present.bucket->conflicts == cluster::Conflicts::lww) {
+    Get get{key.name, std::nullopt, deadline};
+    const Outcome<Found> found = co_await parts_.coordinator.get(std::move(get));
+    if (!found) co_return found.error();
+    if (!found->values.empty() && found->values.front().modified >= value.stamp.microseconds()) {
+      parts_.with.statistics.lww_discarded.add();
+      co_return Outcome<void>();
+    }
+  }
+  const WallTime now = parts_.with.time();
+  if (expired(value, now)) co_return Outcome<void>();
+  // It replaces nothing, and is refused if the bucket was truncated meanwhile.
+  const std::string context = encode_context(key.present.key_hash, DotSet());
+  Put put{key.name, value.value, value.content_type, context, std::nullopt, deadline};
+  put.meta = value.meta;
+  put.ttl_seconds = seconds_left(value, now);
+  // Its client may have sent it again since, and so may this node.
+  put.terms.idempotency_key = value.idempotency_key;
+  if (value.idempotency_key.empty()) put.terms.idempotency_key = "former " + to_string(value.dot);
+  const Outcome<Written> written = co_await parts_.coordinator.put(std::move(put));
+  if (!written) co_return written.error();
+  co_return Outcome<void>();
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,47 @@
+// When can nothing of before come any more?
+//
+// No clock says that: a node may be away for a month with a write that nobody else knows of. So now
+// and then, when all members are there, a node waits for its own sync point (Hints::sync()), and
+// then does what must wait for that: it lets the remains of deletes go (kv/expiry.hpp), and moves
+// keys out of former generations (kv/repair/former_keys.hpp).
+#pragma once
+
+#include "kv/expiry.hpp"
+#include "kv/hints/hint_arrivals.hpp"
+#include "kv/part.hpp"
+#include "kv/repair/former_keys.hpp"
+#include "runtime/nursery.hpp"
+
+#include <memory>
+
+namespace ouro::kv {
+
+/// For one loop of a node. Borrows its parts.
+class RollCall {
+ public:
+  struct Parts {
+    Collaborators with;
+    const HintArrivals& arrivals;
+    ExpiryHorizon& horizon;
+    FormerKeys& former_keys;
+    Duration round{};  ///< Of anti-entropy (RepairLimits::interval), which does the work.
+  };
+  explicit RollCall(Parts parts);
+
+  void start();
+  Task<void> close();
+
+ private:
+  Task<void> run();
+  bool is_time(const cluster::View& view) const;
+  Task<Status> call(std::shared_ptr<const cluster::View> view);
+
+  Parts parts_;
+  std::unique_ptr<Timer> timer_;
+  Instant due_;
+  Epoch called_at_ = 0;  // the last time that all went well
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::kv

@@ -40,6 +40,16 @@ Message encode_take_reply(const Status& taken) {
   return wire_parts::message_of(HandOverKind::take_reply, std::move(meta));
 }
 
+Status check_heir(const Heir& heir, const PullOrder& order) {
+  const cluster::View& view = *heir.view;
+  const ArcId arc = order.arc;
+  const bool known = arc.arc_count() == view.ring().arc_count() && arc.arc < arc.arc_count();
+  if (known && view.changed_at(arc.arc) == order.epoch &&
+      view.replicas(arc.arc, arc.n).contains(heir.self))
+    return {};
+  return Error{ErrorCode::stale_epoch, "the nodes do not agree on who owns the arc: ask again"};
+}
+
 Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
   const Instant deadline = loop.clock().now() + taken_within;
   const Result<Message> reply =
@@ -76,13 +86,14 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
   co_return taken;
 }
 
-Task<Message> answer_hand_over(Homes& homes, NodeId from, Message request, Instant deadline) {
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline) {
   Result<PullOrder> order = decode_take(request);
   if (!order) co_return refusal();
+  if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);
   order->source = from;
   order->deadline = deadline;
   bool source_failed = false;
-  const Result<Pulled> pulled = co_await homes.pull(*order, &source_failed);
+  const Result<Pulled> pulled = co_await heir.homes.pull(*order, &source_failed);
   Status taken;
   if (pulled && pulled->stream_needed)
     taken = Error{ErrorCode::busy, "the dot log does not tell what is missing"};

@@ -31,7 +31,14 @@ enum class HandOverKind : std::uint16_t { take = 160, take_reply = 161 };
 Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
                        ArcId arc);
 
-/// The owner's side: pulls the arc from `from`. On the loop of `homes`.
-Task<Message> answer_hand_over(Homes& homes, NodeId from, Message request, Instant deadline);
+/// The node that is asked, on the loop of `homes`.
+struct Heir {
+  Homes& homes;
+  std::shared_ptr<const cluster::View> view;
+  NodeId self{};
+};
+
+/// Pulls the arc from `from`. Answers stale_epoch unless it is an owner, at the order's epoch.
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline);
 
 }  // namespace ouro::kv

@@ -131,8 +131,10 @@ Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
     const auto answered = co_await with_.homes.answer_transfer(from, std::move(request), deadline);
     co_return answered.value_or(refusal());
   }
-  if (request.kind == static_cast<std::uint16_t>(HandOverKind::take))
-    co_return co_await answer_hand_over(with_.homes, from, std::move(request), deadline);
+  if (request.kind == static_cast<std::uint16_t>(HandOverKind::take)) {
+    Heir heir{with_.homes, with_.metadata.view(), with_.self};
+    co_return co_await answer_hand_over(std::move(heir), from, std::move(request), deadline);
+  }
   if (is_hint_request(request.kind))
     co_return co_await with_.hints.answer(std::move(request), deadline);
   if (is_repair_request(request.kind))

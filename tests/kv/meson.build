@@ -26,6 +26,7 @@ suites += {'kv': [
     'door_test.cpp',
     'dot_set_test.cpp',
     'halving_test.cpp',
+    'hand_over_test.cpp',
     'hint_courier_test.cpp',
     'hint_reader_test.cpp',
     'hint_shelf_test.cpp',

@@ -1,0 +1,50 @@
+#include "kv/hand_over.hpp"
+
+#include "kv/homes.hpp"
+#include "kv/wire_parts.hpp"
+#include "tests/kv/transfer_steps.hpp"
+
+namespace ouro::kv {
+namespace {
+
+/// Host a has a write, and asks b to take its arc.
+struct HandOver : Transfer {
+  HandOver() {
+    a().fence.epoch = b().fence.epoch = 1;  // that of the view
+    a().put(0, "v");
+  }
+
+  Status ask(ArcId arc, Epoch epoch) {
+    std::string meta;
+    wire_parts::put_arc(meta, arc);
+    put_fixed(meta, epoch);
+    put_fixed(meta, std::uint8_t{1});
+    Loop& loop = b().world().loop(0);
+    Homes homes({{&loop, &b().home(), &b().source(), &b().receiver()}}, HomeMap(), 0);
+    const Heir heir{homes, std::make_shared<const cluster::View>(view()), source_b};
+    const Message order = wire_parts::message_of(HandOverKind::take, meta);
+    const Instant deadline = loop.clock().now() + std::chrono::seconds(5);
+    const Message reply = b().run(answer_hand_over(heir, source_a, order, deadline));
+    Reader reader(reply.meta);
+    StrictReader strict(reader);
+    return wire_parts::read_error(reply, reader, strict);
+  }
+};
+
+TEST_CASE("an owner says that an arc may be dropped once it has its writes") {
+  HandOver t;
+  REQUIRE(t.ask(arc1, 1));
+  CHECK(t.b().values(0) == Values{"v"});
+}
+
+TEST_CASE("nobody takes an arc that it does not own by its own view") {
+  HandOver t;
+  const ArcId doubled{7, arc1.n, 2 * arc1.arc_count()};
+  for (const Status& taken : {t.ask(doubled, 1), t.ask(other_n, 1), t.ask(arc1, 2)}) {
+    REQUIRE(taken.has_error());
+    CHECK(taken.error().code == ErrorCode::stale_epoch);
+  }
+}
+
+}  // namespace
+}  // namespace ouro::kv

@@ -52,6 +52,13 @@ TEST_CASE("refusals are answers that are not as was asked, a missing key is one 
   CHECK(session().take("SMTP/1.1 404 x\r\nContent-Length: 0\r\n\r\n", out).broken);
 }
 
+TEST_CASE("a read that finds siblings was answered well") {
+  std::string out;
+  HttpSession asked = session();
+  asked.ask({Action::read, 1, 0}, out);
+  CHECK(asked.take("HTTP/1.1 300 x\r\nContent-Length: 0\r\n\r\n", out).ok);
+}
+
 TEST_CASE("a read-modify-write is answered with its write") {
   HttpSession asked = session();
   std::string out;

@@ -134,8 +134,8 @@ Session::Taken HttpSession::take(std::string_view in, std::string& out) {
   Taken taken{
       .bytes = extent.bytes, .status = extent.status, .broken = extent.broken || extent.closes};
   if (extent.bytes == 0) return taken;
-  const bool missing = extent.status == 404 && reads_;
-  taken.ok = missing || (extent.status >= 200 && extent.status < 300);
+  const bool none_or_siblings = reads_ && (extent.status == 404 || extent.status == 300);
+  taken.ok = none_or_siblings || (extent.status >= 200 && extent.status < 300);
   if (std::exchange(writes_next_, false) && taken.ok && !taken.broken)
     put(out);
   else

@@ -18,7 +18,8 @@ struct HttpSessionOptions {
   std::string value{};  ///< Of each write.
 };
 
-/// Reads and writes by /v1/kv. A read of a key that does not exist is answered well.
+/// Reads and writes by /v1/kv. A read is answered well also if the key does not exist, or has
+/// siblings: two connections may write it at the same moment through two nodes.
 class HttpSession final : public Session {
  public:
   explicit HttpSession(HttpSessionOptions options) : options_(std::move(options)) {}

@@ -16,6 +16,7 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
 import statistics
@@ -35,6 +36,19 @@ LISTS = 2
 RATES = {"converge": 5000, "drain": 300}  # of writes, where the usual one tells nothing
 CONNECTIONS = 256  # so many that reads find a free one while writes wait for a disk
 WAIT_SECONDS = 600
+
+
+def ratio_of(pairs):
+    """Of the medians of (with, without)."""
+    busy, quiet = zip(*pairs)
+    return statistics.median(busy) / statistics.median(quiet)
+
+
+def confidence(pairs):
+    """The 90 % interval of that ratio (bootstrap: Efron 1979). Neighbouring turns stay together."""
+    draw = random.Random(1)
+    shares = statistics.quantiles([ratio_of(draw.choices(pairs, k=len(pairs))) for _ in range(2000)], n=20)
+    return shares[0], shares[-1]
 
 
 class Away:
@@ -179,7 +193,9 @@ class Away:
             for verb in runs:
                 begun = time.monotonic()
                 self.cluster.nodes["n1"].ask("POST", f"/v1/hints/{verb}")
-                time.sleep(1)  # anti-entropy leaves to hints what they bring, once some have come
+                # Anti-entropy leaves to hints what they bring, once some have come. Without clients
+                # meanwhile the governor would speed up.
+                self.failed += self.clients(1)["failed"]
                 self.cluster.nodes["n1"].ask("POST", f"/v1/anti-entropy/{verb}")
                 runs[verb].append(self.clients(self.options.seconds))
                 took += time.monotonic() - begun if verb == "resume" else 0
@@ -192,12 +208,13 @@ class Away:
         """Turns with something going on ("resume") against those without ("pause")."""
         self.failed += sum(each["failed"] for results in runs.values() for each in results)
         for operation in ("all", *OPERATIONS):
-            middle = {}
-            for verb, results in runs.items():
-                times = sorted((each["all"] if operation == "all" else each["operations"][operation])["p99_us"] for each in results)
-                middle[verb] = times[len(times) // 2] / 1000
-            print(f"{operation} p99, median of {len(runs['pause'])} turns: {middle['resume']:.2f} ms while {what}, "
-                  f"{middle['pause']:.2f} ms while they do not ({middle['resume'] / middle['pause']:.2f}x)")
+            busy, quiet = ([{"all": each["all"], **each["operations"]}[operation]["p99_us"] / 1000 for each in runs[verb]]
+                           for verb in ("resume", "pause"))
+            pairs = list(zip(busy, quiet))
+            least, most = confidence(pairs)
+            print(f"{operation} p99, median of {len(pairs)} turns: {statistics.median(busy):.2f} ms while {what}, "
+                  f"{statistics.median(quiet):.2f} ms while they do not "
+                  f"({ratio_of(pairs):.2f}x; 90 % between {least:.2f} and {most:.2f})")
 
     def list_for(self, seconds):
         """Keys a second that one client gets, with their values."""
@@ -295,7 +312,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["states", "drain", "converge", "repair", "scan"])
-    parser.add_argument("--seconds", type=int, default=10, help="of each measurement (10)")
+    parser.add_argument("--seconds", type=int, help="of each measurement (10; drain: 3, for the machine's speed drifts)")
     parser.add_argument("--writes", type=int, help="a second, and as many reads (1000; drain: 300); converge: writes alone (5000)")
     parser.add_argument("--value-size", type=int, default=100)
     parser.add_argument("--loops", type=int, default=1)
@@ -304,6 +321,7 @@ def main():
     parser.add_argument("--away", type=int, default=60, help="of converge: seconds")
     parser.add_argument("--keys", type=int, default=1_000_000, help="of repair: as many in the end; of scan")
     options = parser.parse_args()
+    options.seconds = options.seconds or (3 if options.what == "drain" else 10)
     options.writes = options.writes or RATES.get(options.what, 1000)
     root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-away-"))
     away = None

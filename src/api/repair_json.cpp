@@ -109,6 +109,7 @@ std::string anti_entropy_json(const kv::RepairStatus& status, const cluster::Vie
                       {"arcs_streamed_total", status.arcs_streamed},
                       {"differing_arcs", status.differing_arcs},
                       {"unsettled_arcs", status.unsettled_arcs},
+                      {"arcs_to_hand_over", status.arcs_to_hand_over},
                       {"oldest_missing_seconds", seconds(status.oldest_missing)},
                       {"clock_bytes", status.clock_bytes},
                       {"log_rows", status.log_rows},

@@ -98,7 +98,9 @@ Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant 
   if (pulled && pulled->stream_needed)
     taken = Error{ErrorCode::busy, "the dot log does not tell what is missing"};
   // What the source cannot read no later try will bring.
-  if (!pulled && !(source_failed && pulled.error().code == ErrorCode::corruption))
+  if (!pulled && source_failed && pulled.error().code == ErrorCode::corruption)
+    heir.statistics.hand_overs_damaged.add();
+  else if (!pulled)
     taken = pulled.error();
   co_return encode_take_reply(taken);
 }

@@ -9,6 +9,7 @@
 
 #include "base/result.hpp"
 #include "cluster/view.hpp"
+#include "kv/statistics.hpp"
 #include "kv/storage_key.hpp"
 #include "runtime/message.hpp"
 #include "runtime/task.hpp"
@@ -34,6 +35,7 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
 /// The node that is asked, on the loop of `homes`.
 struct Heir {
   Homes& homes;
+  Statistics& statistics;
   std::shared_ptr<const cluster::View> view;
   NodeId self{};
 };

@@ -123,6 +123,7 @@ struct Statistics {
   // Anti-entropy.
   Counter exchanges, exchanges_failed;    ///< Comparisons of an arc with one other owner.
   Counter differing_keys, repaired_keys;  ///< Found there, and mended there.
+  Counter hand_overs_damaged;             ///< Arcs whose former owner could not read what it had.
   Counter dots_trimmed;                   ///< Rows of the dot log that all owners had seen.
 
   // Scans and feeds.

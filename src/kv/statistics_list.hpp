@@ -39,6 +39,10 @@ void for_each_statistic(Visit&& visit) {
   visit("anti_entropy_failures", "Comparisons that were broken off.", &S::exchanges_failed);
   visit("anti_entropy_differing_keys", "Keys found to differ.", &S::differing_keys);
   visit("anti_entropy_repaired_keys", "Keys mended.", &S::repaired_keys);
+  visit("hand_overs_damaged",
+        "Arcs whose former owner could not read what this node lacked: a write that only it had is "
+        "lost.",
+        &S::hand_overs_damaged);
   visit("dots_trimmed", "Rows of the dot log that all owners had seen.", &S::dots_trimmed);
 
   visit("scanned_keys", "Keys that scans looked at.", &S::scanned_keys);

@@ -132,7 +132,7 @@ Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
     co_return answered.value_or(refusal());
   }
   if (request.kind == static_cast<std::uint16_t>(HandOverKind::take)) {
-    Heir heir{with_.homes, with_.metadata.view(), with_.self};
+    Heir heir{with_.homes, with_.statistics, with_.metadata.view(), with_.self};
     co_return co_await answer_hand_over(std::move(heir), from, std::move(request), deadline);
   }
   if (is_hint_request(request.kind))

@@ -62,9 +62,8 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
                   parts.hint_limits}),
       receiver(
           {parts.db, home, parts.transfer_lane, on.clock(), on.peers(), parts.metadata, governor}),
-      repair({parts.db, home, receiver, parts.transfer_lane, on, parts.metadata, governor,
-              parts.self.node, &parts.administration, parts.repair, &statistics,
-              &parts.hint_arrivals, &clocks}),
+      repair({parts.db, home, receiver, parts.transfer_lane, on, parts.metadata, parts.self.node,
+              &parts.administration, parts.repair, &statistics, &parts.hint_arrivals, &clocks}),
       scrub({parts.db, home, parts.transfer_lane, on, parts.metadata, governor, parts.self.node,
              tell_finding, parts.scrub}),
       nursery(on.executor(), on.clock()),

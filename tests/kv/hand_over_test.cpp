@@ -21,7 +21,8 @@ struct HandOver : Transfer {
     put_fixed(meta, std::uint8_t{1});
     Loop& loop = b().world().loop(0);
     Homes homes({{&loop, &b().home(), &b().source(), &b().receiver()}}, HomeMap(), 0);
-    const Heir heir{homes, std::make_shared<const cluster::View>(view()), source_b};
+    Statistics statistics;
+    const Heir heir{homes, statistics, std::make_shared<const cluster::View>(view()), source_b};
     const Message order = wire_parts::message_of(HandOverKind::take, meta);
     const Instant deadline = loop.clock().now() + std::chrono::seconds(5);
     const Message reply = b().run(answer_hand_over(heir, source_a, order, deadline));

@@ -96,8 +96,8 @@ void TransferHost::start() {
       TransferReceiver::Parts{db, *life->home, *life->bulk, loop.clock(), loop.peers(), metadata_,
                               *life->governor, limits});
   life->repair = std::make_unique<AntiEntropy>(
-      AntiEntropy::Parts{db, *life->home, *life->receiver, *life->bulk, loop, metadata_,
-                         *life->governor, id, nullptr, repair_limits, nullptr, &arrivals});
+      AntiEntropy::Parts{db, *life->home, *life->receiver, *life->bulk, loop, metadata_, id,
+                         nullptr, repair_limits, nullptr, &arrivals});
   const auto found = [this](const std::string& finding) { findings.push_back(finding); };
   life->scrub = std::make_unique<ArcScrub>(ArcScrub::Parts{
       db, *life->home, *life->bulk, loop, metadata_, *life->governor, id, found, scrub_schedule});

@@ -122,6 +122,37 @@ TEST_CASE("who waits until a node has everything hears what it lacks, though nob
   for (int key = 0; key < keys; ++key) CHECK(t.value(n3, key) == "v");
 }
 
+TEST_CASE("who waits until a node has everything waits for no member that was declared lost") {
+  Healing t;
+  t.pass(3s);
+  t.cluster.kill(n3);
+  t.pass(30s);
+  const auto sync = [&t] {
+    auto task = t.cluster.sync_hints(n1, n2, 10s);
+    return **sim::run(t.cluster.scheduler(), sim::outside, std::move(task), 15s);
+  };
+  CHECK(sync().has_error());
+  REQUIRE(t.cluster.carry_out(n1, cluster::ForgetLost{{n3}, true}, 5s));
+  t.pass(1s);
+  CHECK(sync().has_value());
+}
+
+TEST_CASE("a run is closed only when no hints are kept any more") {
+  Healing t{SimCluster(1, {})};
+  t.pass(3s);
+  REQUIRE(t.post(n1, "/v1/hints/pause").status == 200);
+  t.cluster.kill(n3);
+  t.pass(3s);
+  t.put(n1, 0, "v");
+  t.cluster.start(n3);
+  t.pass(3min);
+  REQUIRE(t.value(n3, 0) == "v");
+  CHECK_FALSE(t.cluster.state(n1)->closing.closed.up_to.contains(n3));
+  REQUIRE(t.post(n1, "/v1/hints/resume").status == 200);
+  t.pass(1min);
+  CHECK(t.cluster.state(n1)->closing.closed.up_to.contains(n3));
+}
+
 TEST_CASE(
     "a pause of anti-entropy that did not reach a member names it, and holds for the others") {
   Healing t;

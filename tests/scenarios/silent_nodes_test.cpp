@@ -73,6 +73,23 @@ TEST_CASE("arcs move away from a dead node that alone has a write", "[S-35]") {
   });
 }
 
+TEST_CASE("an arc that cannot be handed over for its damage is counted", "[S-35]") {
+  play([](std::uint64_t seed) {
+    Died s(seed);
+    const auto view = s.world.node(s.other).metadata().view();
+    s.world.offline_data(s.alone, [&](engine::Db& data, const std::string&) {
+      engine::Batch rot;
+      for (int i = 0; i < keys; ++i)
+        rot.put(kv::data_table, kv::place(view, {"b", key(i)}).data_key, std::string("rot"));
+      REQUIRE(data.commit_sync(std::move(rot), engine::Durability::disk));
+    });
+    let_another_join(s);
+    s.start(s.alone);
+    s.pass(2min);
+    CHECK(s.counted("hand_overs_damaged_total") > 0);
+  });
+}
+
 /// The bucket seemed to have no keys, and got another place, while the first node was cut off.
 struct Configured : Stage {
   Configured(std::uint64_t seed, cluster::Conflicts conflicts)

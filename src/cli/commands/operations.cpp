@@ -43,13 +43,14 @@ std::string hints_text(const Json& document) {
 std::string repair_text(const Json& document) {
   const auto rows_of = [](const Json& node) {
     const bool differs = node.value("differing_arcs", 0) > 0;
-    return Rows{{count_of(node, "differing_arcs"),
-                 differs ? age_of(node, "oldest_missing_seconds") : "-",
-                 count_of(node, "rounds_total"), count_of(node, "keys_repaired_total"),
-                 node.value("paused", false) ? "paused" : "runs"}};
+    return Rows{
+        {count_of(node, "differing_arcs"), differs ? age_of(node, "oldest_missing_seconds") : "-",
+         count_of(node, "rounds_total"), count_of(node, "keys_repaired_total"),
+         count_of(node, "arcs_to_hand_over"), node.value("paused", false) ? "paused" : "runs"}};
   };
-  return node_rows(document, {"ARCS THAT DIFFER", "SINCE", "ROUNDS", "KEYS REPAIRED", "STATE"},
-                   rows_of);
+  return node_rows(
+      document, {"ARCS THAT DIFFER", "SINCE", "ROUNDS", "KEYS REPAIRED", "TO HAND OVER", "STATE"},
+      rows_of);
 }
 
 /// The running change, from /v1/transfers.

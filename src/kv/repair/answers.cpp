@@ -1,6 +1,7 @@
 #include "kv/repair/answers.hpp"
 
 #include "kv/epochs.hpp"
+#include "kv/hints/hint_desk.hpp"
 #include "kv/repair/door.hpp"
 #include "kv/repair/examiner.hpp"
 #include "kv/wire.hpp"
@@ -27,9 +28,14 @@ Task<Message> answer_agree(Collaborators with, Message request, Instant deadline
   if (!order) co_return refusal();
   Task<bool> sealing = reach_epoch(with.metadata, with.loop.clock(), order->sealed, deadline);
   const bool sealed = co_await std::move(sealing);
-  Result<Agreement> agreement =
-      Error{ErrorCode::stale_epoch, "this node has not heard of the seal yet"};
-  if (sealed) agreement = co_await with.homes.agree(std::move(order->boots));
+  Result<Agreement> agreement = Agreement();
+  // To find a hint in the table means to walk over all that were delivered.
+  if (!sealed)
+    agreement = Error{ErrorCode::stale_epoch, "this node has not heard of the seal yet"};
+  else if (with.hints.reader().any())
+    agreement->keeps_hints = true;
+  else
+    agreement = co_await with.homes.agree(std::move(order->boots));
   co_return encode_reply(agreement);
 }
 

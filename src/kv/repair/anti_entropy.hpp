@@ -14,7 +14,6 @@
 #include "engine/db.hpp"
 #include "kv/clock_check.hpp"
 #include "kv/feed/log_retention.hpp"
-#include "kv/governor.hpp"
 #include "kv/hints/hint_arrivals.hpp"
 #include "kv/home_store.hpp"
 #include "kv/repair/agreement.hpp"
@@ -58,7 +57,6 @@ class AntiEntropy {
     Lane& lane;  ///< Blocking reads.
     Loop& loop;
     const cluster::Metadata& metadata;
-    Governor& governor;
     NodeId self;
     const cluster::Administration* administration = nullptr;  ///< Null: no boots are ever closed.
     RepairLimits limits = {};
@@ -119,7 +117,7 @@ class AntiEntropy {
   void take(NodeId peer, Instant asked, std::vector<ArcClock> sent, Compared compared);
   void miss(NodeId peer);
   std::vector<ArcId> next_arcs(NodeId peer);
-  std::vector<ArcId> left_arcs() const;
+  std::vector<ArcId> left_arcs(const cluster::View& view) const;
   std::vector<ArcClock> clocks_shared_with(NodeId peer) const;
   Lacking lacking(NodeId peer, const std::vector<ArcClock>& had, Instant since) const;
   std::vector<DuePull> due_pulls() const;
@@ -153,6 +151,7 @@ class AntiEntropy {
   Epoch closed_at_ = 0;  // the closing of boots that all arcs here have taken in
   std::uint64_t rounds_ = 0, keys_repaired_ = 0, arcs_streamed_ = 0;
   Instant started_{};
+  Instant keeping_since_{};  // when the last round over the dot logs began
   bool keeping_logs_ = false;
   bool closing_boots_ = false;
   bool paused_ = false;

@@ -70,8 +70,9 @@ struct RepairStatus {
   std::uint64_t keys_repaired = 0;  ///< Fetched because a write was missing here.
   std::uint64_t arcs_streamed = 0;  ///< Whole, where the dot log did not reach back far enough.
   std::uint64_t differing_arcs = 0;
-  std::uint64_t unsettled_arcs = 0;  ///< With keys that still wait for writes known to be dead.
-  Duration oldest_missing{};         ///< Of the writes that some owner lacks.
+  std::uint64_t unsettled_arcs = 0;     ///< With keys that still wait for writes known to be dead.
+  std::uint64_t arcs_to_hand_over = 0;  ///< Not this node's any more (kv/hand_over.hpp).
+  Duration oldest_missing{};            ///< Of the writes that some owner lacks.
   std::uint64_t clock_bytes = 0, log_rows = 0, log_bytes = 0;
   std::uint64_t swept_keys = 0;  ///< Of dropped buckets, removed from the disk in this run.
   std::vector<HeldBack> held_back;

@@ -57,7 +57,7 @@ Task<Result<Agreement>> AntiEntropy::agree(DotSet boots) {
       on_lane<std::uint64_t>(parts_.lane, [&db = parts_.db] { return count_hints(db); });
   const Word hints = co_await std::move(counting);
   if (!hints) co_return hints.error();
-  agreement.keeps_hints = *hints > 0 || !left_arcs().empty();
+  agreement.keeps_hints = *hints > 0 || !left_arcs(*view_).empty();
   std::vector<ArcId> arcs;
   for (const auto& [arc, owners] : owners_) arcs.push_back(arc);
   for (const ArcId arc : arcs) {

@@ -32,11 +32,11 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline) {
 }
 
 /// Those that wait to be handed over (kv/hand_over.hpp): they may hold what no owner has.
-std::vector<ArcId> AntiEntropy::left_arcs() const {
+std::vector<ArcId> AntiEntropy::left_arcs(const cluster::View& view) const {
   std::vector<ArcId> arcs = parts_.home.arcs();
-  std::erase_if(arcs, [this](ArcId arc) {
-    return arc.arc_count() != view_->ring().arc_count() || parts_.home.dropping(arc) ||
-           view_->replicas(arc.arc, arc.n).contains(parts_.self);
+  std::erase_if(arcs, [&](ArcId arc) {
+    return arc.arc_count() != view.ring().arc_count() || parts_.home.dropping(arc) ||
+           view.replicas(arc.arc, arc.n).contains(parts_.self);
   });
   return arcs;
 }
@@ -63,7 +63,7 @@ Lacking AntiEntropy::lacking(NodeId peer, const std::vector<ArcClock>& had, Inst
     if (compared) lacking.writes += record->second.lacks(clock);
     if (!compared || record->second.asked < since) ++lacking.unknown;
   }
-  for (const ArcId arc : left_arcs())
+  for (const ArcId arc : left_arcs(*view_))
     if (view_->replicas(arc.arc, arc.n).contains(peer)) ++lacking.unknown;
   return lacking;
 }

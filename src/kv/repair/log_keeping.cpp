@@ -12,9 +12,18 @@ namespace ouro::kv {
 namespace {
 
 constexpr std::size_t rows_at_once = 4096;
+constexpr std::size_t rows_trimmed_least = 64;
+constexpr Duration between_trims = std::chrono::milliseconds(1);
 constexpr std::size_t rows_dated = 64;
 /// Who was compared within this is there, and fetches what it lacks.
 constexpr Duration present_within = std::chrono::seconds(10);
+
+/// Twice as many for each second that the round over all arcs has taken: it must come to an end
+/// also where much has piled up, or each batch waits long.
+std::size_t rows_to_trim(Duration round) {
+  const auto doublings = std::min<Duration::rep>(round / std::chrono::seconds(1), 16);
+  return std::min(rows_trimmed_least << doublings, rows_at_once);
+}
 
 // Not synced: a row that comes back after a crash does no harm.
 Task<Status> remove_rows(engine::Db& db, ArcId arc, const std::vector<LoggedRow>& rows) {
@@ -26,6 +35,7 @@ Task<Status> remove_rows(engine::Db& db, ArcId arc, const std::vector<LoggedRow>
 }  // namespace
 
 Task<void> AntiEntropy::keep_logs() {
+  keeping_since_ = parts_.loop.clock().now();
   std::vector<ArcId> arcs;
   for (const auto& [arc, ledger] : ledgers_) arcs.push_back(arc);
   for (const ArcId arc : arcs) {
@@ -62,19 +72,22 @@ Task<Status> AntiEntropy::keep_log(ArcId arc) {
   co_return co_await date_log(arc);
 }
 
+// Not at the governor's pace: this must keep up with clients' writes, and would take from repairs
+// the more the more is written. In small batches instead, for those writes wait behind each, on
+// all owners at the same moment.
 Task<Status> AntiEntropy::trim(ArcId arc, DotSet dots) {
+  Clock& clock = parts_.loop.clock();
   while (!dots.empty() && !closing_) {
-    auto work = [&db = parts_.db, arc, dots] { return logged_rows(db, arc, dots, rows_at_once); };
+    const std::size_t rows = rows_to_trim(clock.now() - keeping_since_);
+    auto work = [&db = parts_.db, arc, dots, rows] { return logged_rows(db, arc, dots, rows); };
     auto looking = on_lane<LoggedRows>(parts_.lane, std::move(work));
     Result<LoggedRows> found = co_await std::move(looking);
     if (!found) co_return found.error();
-    std::size_t bytes = 0;
-    for (const LoggedRow& row : found->rows) bytes += row.bytes;
     if (!found->rows.empty()) {
       const Status removed = co_await remove_rows(parts_.db, arc, found->rows);
       if (!removed) co_return removed;
       if (parts_.statistics != nullptr) parts_.statistics->dots_trimmed.add(found->rows.size());
-      co_await parts_.governor.admit(bytes);
+      co_await sleep_until(clock, clock.now() + between_trims);
     }
     const auto ledger = ledgers_.find(arc);
     if (ledger == ledgers_.end()) break;

@@ -60,6 +60,7 @@ void add(RepairStatus& all, RepairStatus some) {
   all.keys_repaired += some.keys_repaired;
   all.arcs_streamed += some.arcs_streamed;
   all.differing_arcs += some.differing_arcs;
+  all.arcs_to_hand_over += some.arcs_to_hand_over;
   all.unsettled_arcs += some.unsettled_arcs;
   all.oldest_missing = std::max(all.oldest_missing, some.oldest_missing);
   all.clock_bytes += some.clock_bytes;

@@ -40,6 +40,7 @@ RepairStatus AntiEntropy::status(bool all_arcs) const {
   status.rounds = rounds_;
   status.keys_repaired = keys_repaired_;
   status.arcs_streamed = arcs_streamed_;
+  status.arcs_to_hand_over = left_arcs(*parts_.metadata.view()).size();
   std::map<NodeId, HeldBack> held_back;
   for (const auto& [id, ledger] : ledgers_) {
     ArcDifference arc;

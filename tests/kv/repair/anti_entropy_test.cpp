@@ -185,6 +185,27 @@ TEST_CASE("writes that all owners have leave the dot log", "[repair]") {
   CHECK(t.log_rows() == 0);
 }
 
+/// In so many batches 400 rows leave the log, if each job of a lane takes so long.
+std::uint64_t batches_to_trim(Duration job) {
+  Owners t;
+  t.a().repair().pause(true);
+  for (unsigned write = 0; write < 400; ++write) t.spread(t.a().put(write % 20, "v"));
+  const std::uint64_t before = t.a().db().stats().commits;
+  t.a().machine().lane_timing() = {job, job};
+  t.a().repair().pause(false);
+  t.scheduler.run_for(1min);
+  CHECK(t.log_rows() == 0);
+  return t.a().db().stats().commits - before;
+}
+
+TEST_CASE("a long dot log leaves in small batches, since writes wait behind each", "[repair]") {
+  CHECK(batches_to_trim(1ms) >= 6);
+}
+
+TEST_CASE("the dot log leaves in larger batches where small ones would not keep up", "[repair]") {
+  CHECK(batches_to_trim(500ms) <= 4);
+}
+
 TEST_CASE("the dot log keeps what an absent owner lacks, and says so", "[repair]") {
   Owners t;
   for (unsigned key = 0; key < 20; ++key) t.spread(t.a().put(key, "v"));
@@ -368,6 +389,7 @@ TEST_CASE("a node that has not handed over an arc yet holds up the closing of ru
   write.arc = other_n;  // in no list of the view
   REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
   CHECK(holds_up());
+  CHECK(t.a().repair().status(false).arcs_to_hand_over == 1);
 }
 
 }  // namespace

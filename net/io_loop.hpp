@@ -1,9 +1,9 @@
 // One event loop of a real node: an io_context and what belongs to it.
 #pragma once
 
-#include "net/io_clock.hpp"
-#include "net/peer_transport.hpp"
-#include "net/system_random.hpp"
+#include "net/os/io_clock.hpp"
+#include "net/os/system_random.hpp"
+#include "net/peer/peer_transport.hpp"
 #include "runtime/world.hpp"
 
 #include <memory>

@@ -1,7 +1,7 @@
 #include "net/io_world.hpp"
 
 #include "base/check.hpp"
-#include "net/thread_lane.hpp"
+#include "net/os/thread_lane.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/reply.hpp"
 

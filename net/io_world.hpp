@@ -1,8 +1,8 @@
 // The real world of a node: event loops on threads, the disk, the network.
 #pragma once
 
+#include "net/disk/posix_file_system.hpp"
 #include "net/io_loop.hpp"
-#include "net/posix_file_system.hpp"
 #include "runtime/world.hpp"
 
 #include <cstddef>

@@ -1,11 +1,11 @@
-net_sources = files('fault_guard.cpp', 'io_clock.cpp', 'mapped_tail.cpp', 'posix_file.cpp', 'posix_file_system.cpp', 'process_resources.cpp', 'signals.cpp',
-  'system_random.cpp', 'thread_lane.cpp',
+net_sources = files('os/fault_guard.cpp', 'os/io_clock.cpp', 'disk/mapped_tail.cpp', 'disk/posix_file.cpp', 'disk/posix_file_system.cpp', 'os/process_resources.cpp', 'os/signals.cpp',
+  'os/system_random.cpp', 'os/thread_lane.cpp',
   # The peer transport: pure parts, then those with sockets.
-  'frame_reader.cpp', 'pending_calls.cpp', 'send_queue.cpp',
-  'peer_connection.cpp', 'peer_introduction.cpp', 'peer_link.cpp', 'peer_server.cpp', 'peer_transport.cpp',
+  'peer/frame_reader.cpp', 'peer/pending_calls.cpp', 'peer/send_queue.cpp',
+  'peer/peer_connection.cpp', 'peer/peer_introduction.cpp', 'peer/peer_link.cpp', 'peer/peer_server.cpp', 'peer/peer_transport.cpp',
   'io_loop.cpp', 'io_world.cpp')
-net_sources += files('beast_impl.cpp', 'http_body.cpp', 'http_client.cpp', 'http_codec.cpp',
-  'http_connection.cpp', 'http_response.cpp', 'http_server.cpp')
+net_sources += files('http/beast_impl.cpp', 'http/http_body.cpp', 'http/http_client.cpp', 'http/http_codec.cpp',
+  'http/http_connection.cpp', 'http/http_response.cpp', 'http/http_server.cpp')
 
 net = declare_dependency(
   link_with: static_library('net', net_sources, dependencies: runtime),

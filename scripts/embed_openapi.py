@@ -37,7 +37,7 @@ def main():
     del document["x-shared"]  # only there to be repeated by the YAML
     compact = json.dumps(document, separators=(",", ":"), ensure_ascii=False) + "\n"
     output.write_text(f"""// Made by scripts/embed_openapi.py of api/openapi.yaml.
-#include "api/openapi.hpp"
+#include "api/admin/openapi.hpp"
 
 namespace ouro::api {{
 namespace {{

@@ -39,7 +39,7 @@ def source(page: bytes) -> str:
     arrays = "\n".join(f"constexpr char {name}[] =\n{literal(data)};" for name, data in values.items())
     fields = ", ".join(f"{{{name}, sizeof {name} - 1}}" for name in values)
     return f"""// Made by web/embed.py.
-#include "api/dashboard.hpp"
+#include "api/admin/dashboard.hpp"
 
 namespace ouro::api {{
 namespace {{

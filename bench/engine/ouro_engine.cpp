@@ -2,8 +2,8 @@
 #include "bench/engine/engine.hpp"
 #include "bench/engine/process.hpp"
 #include "engine/db.hpp"
-#include "net/posix_file_system.hpp"
-#include "net/thread_lane.hpp"
+#include "net/disk/posix_file_system.hpp"
+#include "net/os/thread_lane.hpp"
 
 #include <atomic>
 #include <condition_variable>

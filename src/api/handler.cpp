@@ -1,11 +1,11 @@
 #include "api/handler.hpp"
 
-#include "api/content_coding.hpp"
-#include "api/origin.hpp"
-#include "api/router.hpp"
-#include "api/text.hpp"
-#include "api/vitals/http_counts.hpp"
-#include "api/vitals/trouble.hpp"
+#include "api/http/content_coding.hpp"
+#include "api/http/origin.hpp"
+#include "api/http/router.hpp"
+#include "api/http/text.hpp"
+#include "api/monitoring/vitals/http_counts.hpp"
+#include "api/monitoring/vitals/trouble.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

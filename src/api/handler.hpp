@@ -1,10 +1,10 @@
 // What Ouro answers over HTTP.
 #pragma once
 
-#include "api/byte_budget.hpp"
-#include "api/respond.hpp"
-#include "api/services.hpp"
-#include "api/unsent.hpp"
+#include "api/http/byte_budget.hpp"
+#include "api/http/respond.hpp"
+#include "api/http/services.hpp"
+#include "api/http/unsent.hpp"
 #include "runtime/http.hpp"
 
 #include <string>

@@ -1,6 +1,6 @@
-#include "api/batch_json.hpp"
-#include "api/cluster_request_json.hpp"
-#include "api/routes.hpp"
+#include "api/admin/cluster_request_json.hpp"
+#include "api/data/batch_json.hpp"
+#include "api/http/routes.hpp"
 
 #include <array>
 

@@ -1,7 +1,7 @@
 // What happens to the cluster, in the log of a node.
 #pragma once
 
-#include "api/events/facts.hpp"
+#include "api/monitoring/events/facts.hpp"
 #include "cluster/administration.hpp"
 
 namespace ouro::cli {

@@ -1,6 +1,6 @@
 #include "cli/command_line.hpp"
 
-#include "api/version.hpp"
+#include "api/http/version.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/copies.hpp"

@@ -110,7 +110,7 @@ struct ClusterCommand {
 struct RecoverCommand {
   std::string directory;
   bool lead = false;
-  std::string follow;  ///< As typed; see cli/recover_command.hpp.
+  std::string follow;  ///< As typed; see cli/commands/recover_command.hpp.
   bool accept_log_loss = false;
   bool yes = false;
   bool json = false;

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 
 #include <cstddef>
 #include <cstdint>

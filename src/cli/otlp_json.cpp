@@ -1,6 +1,6 @@
 #include "cli/otlp_json.hpp"
 
-#include "api/version.hpp"
+#include "api/http/version.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
 #include "cli/serve.hpp"
 #include "cli/settings.hpp"
-#include "cluster/rules.hpp"
+#include "cluster/state/rules.hpp"
 
 #include <string>
 #include <utility>

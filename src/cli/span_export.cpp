@@ -2,7 +2,7 @@
 
 #include "cli/config.hpp"
 #include "cli/otlp_json.hpp"
-#include "net/http_client.hpp"
+#include "net/http/http_client.hpp"
 
 #include <spdlog/spdlog.h>
 

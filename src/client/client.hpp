@@ -3,7 +3,7 @@
 
 #include "base/result.hpp"
 #include "client/endpoint.hpp"
-#include "net/http_client.hpp"
+#include "net/http/http_client.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,11 +1,11 @@
 // What an operator may see of the cluster and do to it.
 #pragma once
 
-#include "cluster/apply.hpp"
-#include "cluster/commands.hpp"
+#include "cluster/apply/apply.hpp"
 #include "cluster/liveness.hpp"
-#include "cluster/state.hpp"
-#include "cluster/topology_plan.hpp"
+#include "cluster/planning/topology_plan.hpp"
+#include "cluster/state/commands.hpp"
+#include "cluster/state/state.hpp"
 #include "raft/group.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"

@@ -1,7 +1,7 @@
 #include "cluster/cluster_wire.hpp"
 
 #include "base/coding.hpp"
-#include "cluster/command_codec.hpp"
+#include "cluster/state/command_codec.hpp"
 
 #include <algorithm>
 #include <string>

@@ -3,8 +3,8 @@
 // Formats: docs/formats.md, "Cluster messages".
 #pragma once
 
-#include "cluster/apply.hpp"
-#include "cluster/commands.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/state/commands.hpp"
 #include "runtime/message.hpp"
 #include "runtime/peers.hpp"
 

@@ -1,7 +1,7 @@
 #include "cluster/departures.hpp"
 
 #include "cluster/cluster_wire.hpp"
-#include "cluster/quorum_needs.hpp"
+#include "cluster/state/quorum_needs.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -4,9 +4,9 @@
 // acknowledged write could be gone. So it hands them on first.
 #pragma once
 
-#include "cluster/arc_lists.hpp"
 #include "cluster/sightings.hpp"
-#include "cluster/state.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/state.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 

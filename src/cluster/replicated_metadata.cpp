@@ -2,10 +2,10 @@
 
 #include "base/check.hpp"
 #include "base/published.hpp"
-#include "cluster/command_codec.hpp"
-#include "cluster/state_codec.hpp"
-#include "cluster/state_view.hpp"
-#include "cluster/voters.hpp"
+#include "cluster/planning/voters.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "cluster/state/state_codec.hpp"
+#include "cluster/state/state_view.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -7,9 +7,9 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
-#include "cluster/apply.hpp"
+#include "cluster/apply/apply.hpp"
 #include "cluster/cluster_wire.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "raft/group.hpp"
 #include "runtime/clock.hpp"

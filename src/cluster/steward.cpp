@@ -1,8 +1,8 @@
 #include "cluster/steward.hpp"
 
-#include "cluster/arc_lists.hpp"
-#include "cluster/steward_plan.hpp"
-#include "cluster/voters.hpp"
+#include "cluster/planning/steward_plan.hpp"
+#include "cluster/planning/voters.hpp"
+#include "cluster/state/arc_lists.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

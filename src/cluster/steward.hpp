@@ -6,9 +6,9 @@
 #pragma once
 
 #include "cluster/departures.hpp"
+#include "cluster/planning/voters.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
-#include "cluster/voters.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 

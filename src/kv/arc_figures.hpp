@@ -2,11 +2,11 @@
 #pragma once
 
 #include "base/lane.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/arc_load.hpp"
-#include "kv/arc_sizes.hpp"
+#include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_places.hpp"
+#include "kv/storage/arc_sizes.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/shared_bytes.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "runtime/clock.hpp"
 
 #include <boost/system/result.hpp>

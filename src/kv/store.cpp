@@ -1,13 +1,13 @@
 #include "kv/store.hpp"
 
-#include "kv/batch/bundle.hpp"
-#include "kv/epochs.hpp"
-#include "kv/hand_over.hpp"
+#include "kv/coordinator/write_terms.hpp"
+#include "kv/flow/epochs.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/repair/answers.hpp"
-#include "kv/replica_read.hpp"
-#include "kv/write_terms.hpp"
+#include "kv/replica/replica_read.hpp"
+#include "kv/transfer/hand_over.hpp"
+#include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <memory>

@@ -1,12 +1,12 @@
 // The replicated store on one event loop: what clients and other nodes ask of it.
 #pragma once
 
-#include "kv/arc_load.hpp"
-#include "kv/batch/together.hpp"
 #include "kv/coordinator.hpp"
-#include "kv/read_path.hpp"
-#include "kv/turns.hpp"
-#include "kv/write_path.hpp"
+#include "kv/coordinator/read_path.hpp"
+#include "kv/coordinator/together.hpp"
+#include "kv/coordinator/write_path.hpp"
+#include "kv/flow/arc_load.hpp"
+#include "kv/flow/turns.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/tracer.hpp"
 

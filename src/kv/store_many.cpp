@@ -1,10 +1,10 @@
 // Writes that go together: those of clients, and what other nodes send for them.
-#include "kv/batch/bundle.hpp"
-#include "kv/failure.hpp"
-#include "kv/placed.hpp"
+#include "kv/coordinator/write_terms.hpp"
+#include "kv/model/failure.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/store.hpp"
-#include "kv/wire.hpp"
-#include "kv/write_terms.hpp"
+#include "kv/wire/bundle.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 

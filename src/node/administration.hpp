@@ -3,7 +3,7 @@
 
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
-#include "kv/turns.hpp"
+#include "kv/flow/turns.hpp"
 #include "node/control.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 #include "node/control.hpp"
 
 #include "cluster/cluster_wire.hpp"
-#include "cluster/state_view.hpp"
+#include "cluster/state/state_view.hpp"
 #include "node/join.hpp"
 #include "runtime/reply.hpp"
 

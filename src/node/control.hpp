@@ -1,15 +1,15 @@
 // What a node has on its control loop: metadata, liveness, its part in changes of topology.
 #pragma once
 
-#include "cluster/identity.hpp"
 #include "cluster/liveness.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
+#include "cluster/state/identity.hpp"
 #include "cluster/steward.hpp"
-#include "kv/arc_sizes.hpp"
 #include "kv/hints/hint_reader.hpp"
-#include "kv/mover.hpp"
-#include "kv/view_fence.hpp"
+#include "kv/replica/view_fence.hpp"
+#include "kv/storage/arc_sizes.hpp"
+#include "kv/transfer/mover.hpp"
 #include "node/node.hpp"
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"

@@ -1,7 +1,7 @@
 // Who answers a peer's request on a data loop?
 #pragma once
 
-#include "api/documents/node_documents.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
 #include "runtime/peers.hpp"
 
 namespace ouro::node {

@@ -1,7 +1,7 @@
 #include "node/join.hpp"
 
 #include "cluster/cluster_wire.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>

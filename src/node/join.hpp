@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cluster/identity.hpp"
+#include "cluster/state/identity.hpp"
 #include "node/node.hpp"
 #include "node/storage.hpp"
 #include "runtime/task.hpp"
@@ -13,8 +13,8 @@ namespace ouro::node {
 /// Begins a run of the directory: its identity, made durable with a new boot number. A directory
 /// without one belongs to a founder, if the configuration names founders; else the node asks the
 /// members that it was told of to let it in, one after the other, again and again until one does
-/// or `closing` is true. Errors of cluster/identity.hpp; what the cluster answers if it refuses for
-/// good; closed. On the control loop.
+/// or `closing` is true. Errors of cluster/state/identity.hpp; what the cluster answers if it
+/// refuses for good; closed. On the control loop.
 Task<Result<cluster::Identity>> settle_identity(World& world, Storage& storage,
                                                 const NodeConfig& config, std::uint64_t run,
                                                 const bool& closing);

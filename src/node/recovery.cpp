@@ -1,8 +1,8 @@
 #include "node/recovery.hpp"
 
-#include "cluster/apply.hpp"
-#include "cluster/command_codec.hpp"
-#include "cluster/state_codec.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "cluster/state/state_codec.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/storage.hpp"
 #include "raft/storage.hpp"

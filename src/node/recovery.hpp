@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cluster/identity.hpp"
-#include "cluster/state.hpp"
+#include "cluster/state/identity.hpp"
+#include "cluster/state/state.hpp"
 #include "engine/db.hpp"
 #include "raft/recovery.hpp"
 

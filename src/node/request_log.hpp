@@ -1,7 +1,7 @@
 // Which answers go to the log?
 #pragma once
 
-#include "api/vitals/trouble.hpp"
+#include "api/monitoring/vitals/trouble.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>

@@ -25,7 +25,7 @@ class Scrub {
     engine::Db& db;
   };
 
-  /// Completes when so many bytes may be read: clients go first (kv/governor.hpp).
+  /// Completes when so many bytes may be read: clients go first (kv/flow/governor.hpp).
   using Turn = std::function<Task<void>(std::size_t bytes)>;
 
   struct Parts {

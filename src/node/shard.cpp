@@ -1,10 +1,10 @@
 #include "node/shard.hpp"
 
-#include "api/documents/hints_json.hpp"
-#include "api/documents/requests_json.hpp"
-#include "api/liveness_json.hpp"
-#include "kv/bucket_places.hpp"
-#include "kv/on_lane.hpp"
+#include "api/admin/liveness_json.hpp"
+#include "api/monitoring/documents/hints_json.hpp"
+#include "api/monitoring/documents/requests_json.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/storage/bucket_places.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>

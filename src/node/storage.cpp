@@ -1,7 +1,7 @@
 #include "node/storage.hpp"
 
 #include "base/lane_pool.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <string>
 #include <utility>

@@ -5,7 +5,7 @@
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "kv/expiry.hpp"
+#include "kv/storage/expiry.hpp"
 #include "node/node.hpp"
 #include "runtime/world.hpp"
 

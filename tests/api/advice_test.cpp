@@ -1,4 +1,4 @@
-#include "api/overview/advice.hpp"
+#include "api/monitoring/overview/advice.hpp"
 
 #include "tests/support/catch.hpp"
 

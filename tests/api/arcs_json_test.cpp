@@ -1,6 +1,6 @@
-#include "api/documents/arcs_json.hpp"
+#include "api/monitoring/documents/arcs_json.hpp"
 
-#include "api/documents/log_json.hpp"
+#include "api/monitoring/documents/log_json.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
 

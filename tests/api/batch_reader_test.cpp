@@ -1,4 +1,4 @@
-#include "api/batch_json.hpp"
+#include "api/data/batch_json.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/batch_json.hpp"
+#include "api/data/batch_json.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

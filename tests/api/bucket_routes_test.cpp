@@ -1,4 +1,4 @@
-#include "cluster/apply.hpp"
+#include "cluster/apply/apply.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

@@ -1,9 +1,9 @@
-#include "api/cluster_json.hpp"
+#include "api/admin/cluster_json.hpp"
 
-#include "api/cluster_request_json.hpp"
-#include "cluster/apply.hpp"
-#include "cluster/arc_lists.hpp"
-#include "cluster/plan_hash.hpp"
+#include "api/admin/cluster_request_json.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/plan_hash.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "api/cluster_problem.hpp"
+#include "api/admin/cluster_problem.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

@@ -1,4 +1,4 @@
-#include "api/content_coding_stream.hpp"
+#include "api/http/content_coding_stream.hpp"
 
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"

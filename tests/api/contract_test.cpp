@@ -1,5 +1,5 @@
-#include "api/openapi.hpp"
-#include "api/route.hpp"
+#include "api/admin/openapi.hpp"
+#include "api/http/route.hpp"
 #include "tests/support/catch.hpp"
 
 #include <nlohmann/json.hpp>

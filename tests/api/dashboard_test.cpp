@@ -1,4 +1,4 @@
-#include "api/dashboard.hpp"
+#include "api/admin/dashboard.hpp"
 
 #include "tests/api/fake_administration.hpp"
 #include "tests/support/fixed_metadata.hpp"

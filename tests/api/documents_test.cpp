@@ -1,7 +1,7 @@
 // Any node answers for all: documents that every node writes about itself.
-#include "api/documents/documents_json.hpp"
-#include "api/documents/documents_wire.hpp"
-#include "api/documents/node_documents.hpp"
+#include "api/monitoring/documents/documents_json.hpp"
+#include "api/monitoring/documents/documents_wire.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/machine.hpp"
 #include "sim/run.hpp"

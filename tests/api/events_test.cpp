@@ -1,7 +1,7 @@
-#include "api/events/event_log.hpp"
-#include "api/events/event_queue.hpp"
-#include "api/events/events_json.hpp"
-#include "api/events/facts.hpp"
+#include "api/monitoring/events/event_log.hpp"
+#include "api/monitoring/events/event_queue.hpp"
+#include "api/monitoring/events/events_json.hpp"
+#include "api/monitoring/events/facts.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>

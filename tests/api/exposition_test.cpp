@@ -1,4 +1,4 @@
-#include "api/metrics/exposition.hpp"
+#include "api/monitoring/metrics/exposition.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cluster/administration.hpp"
-#include "cluster/state_view.hpp"
+#include "cluster/state/state_view.hpp"
 #include "runtime/coroutine.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,7 +1,7 @@
 // Batches that run in order, and lists of literals.
 #pragma once
 
-#include "kv/batch/batcher.hpp"
+#include "kv/model/batcher.hpp"
 #include "kv/scan/lister.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/vitals/health.hpp"
+#include "api/http/health.hpp"
 
 #include "tests/support/catch.hpp"
 

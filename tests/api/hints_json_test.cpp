@@ -1,4 +1,4 @@
-#include "api/documents/hints_json.hpp"
+#include "api/monitoring/documents/hints_json.hpp"
 
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"

@@ -1,4 +1,4 @@
-#include "api/vitals/history.hpp"
+#include "api/monitoring/vitals/history.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,8 +1,8 @@
-#include "api/vitals/http_counts.hpp"
+#include "api/monitoring/vitals/http_counts.hpp"
 
-#include "api/metrics/metrics_parts.hpp"
-#include "api/router.hpp"
-#include "api/vitals/trouble.hpp"
+#include "api/http/router.hpp"
+#include "api/monitoring/metrics/metrics_parts.hpp"
+#include "api/monitoring/vitals/trouble.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

@@ -1,6 +1,6 @@
-#include "api/json_text.hpp"
+#include "api/http/json_text.hpp"
 
-#include "api/json_parts.hpp"
+#include "api/http/json_parts.hpp"
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,6 +1,6 @@
-#include "api/kv_fields.hpp"
+#include "api/data/kv_fields.hpp"
 
-#include "api/value_meta.hpp"
+#include "api/http/value_meta.hpp"
 #include "tests/support/catch.hpp"
 
 using namespace ouro;

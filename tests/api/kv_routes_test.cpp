@@ -1,6 +1,6 @@
-#include "api/content_coding.hpp"
-#include "api/digest.hpp"
-#include "api/value_meta.hpp"
+#include "api/http/content_coding.hpp"
+#include "api/http/digest.hpp"
+#include "api/http/value_meta.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

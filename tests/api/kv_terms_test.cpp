@@ -1,4 +1,4 @@
-#include "api/kv_terms.hpp"
+#include "api/data/kv_terms.hpp"
 
 #include "tests/support/catch.hpp"
 

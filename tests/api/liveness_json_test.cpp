@@ -1,4 +1,4 @@
-#include "api/liveness_json.hpp"
+#include "api/admin/liveness_json.hpp"
 
 #include "tests/api/fake_administration.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/origin.hpp"
+#include "api/http/origin.hpp"
 
 #include "tests/api/fake_administration.hpp"
 #include "tests/support/fixed_metadata.hpp"

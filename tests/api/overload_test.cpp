@@ -3,7 +3,7 @@
 // A model of one event loop: its processor does one thing after the other, and a request is a few
 // pieces of work with waits for the disk and for other nodes in between. The door and the guard
 // before it are the real ones.
-#include "api/guard.hpp"
+#include "api/http/guard.hpp"
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"

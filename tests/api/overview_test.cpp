@@ -1,8 +1,8 @@
-#include "api/overview/overview_json.hpp"
+#include "api/monitoring/overview/overview_json.hpp"
 
-#include "api/overview/arc_health.hpp"
-#include "api/vitals/vitals_json.hpp"
-#include "cluster/state_view.hpp"
+#include "api/monitoring/overview/arc_health.hpp"
+#include "api/monitoring/vitals/vitals_json.hpp"
+#include "cluster/state/state_view.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>

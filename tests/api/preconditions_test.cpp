@@ -1,4 +1,4 @@
-#include "api/preconditions.hpp"
+#include "api/data/preconditions.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/read_only.hpp"
+#include "api/http/read_only.hpp"
 
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"

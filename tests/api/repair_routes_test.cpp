@@ -1,5 +1,5 @@
 // What an operator sees of anti-entropy and of the copies of a key, over HTTP.
-#include "api/repair_json.hpp"
+#include "api/admin/repair_json.hpp"
 #include "tests/api/bench.hpp"
 #include "tests/support/catch.hpp"
 

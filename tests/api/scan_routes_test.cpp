@@ -1,4 +1,4 @@
-#include "api/new_key.hpp"
+#include "api/data/new_key.hpp"
 #include "tests/api/bench.hpp"
 
 using namespace ouro;

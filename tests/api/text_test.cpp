@@ -1,4 +1,4 @@
-#include "api/text.hpp"
+#include "api/http/text.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,5 +1,5 @@
 // Memory that clients hold by reading slowly.
-#include "api/unsent.hpp"
+#include "api/http/unsent.hpp"
 
 #include "tests/api/bench.hpp"
 

@@ -1,6 +1,6 @@
-#include "api/value_response.hpp"
+#include "api/data/value_response.hpp"
 
-#include "api/value_meta.hpp"
+#include "api/http/value_meta.hpp"
 #include "tests/support/catch.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
-#include "cli/cluster_report.hpp"
+#include "cli/commands/cluster_report.hpp"
 
-#include "cli/cluster_commands.hpp"
+#include "cli/commands/cluster_commands.hpp"
 #include "cli/report.hpp"
 #include "tests/support/catch.hpp"
 

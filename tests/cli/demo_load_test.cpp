@@ -1,4 +1,4 @@
-#include "cli/demo_load.hpp"
+#include "cli/demo/demo_load.hpp"
 #include "tests/support/catch.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "cli/demo_plan.hpp"
+#include "cli/demo/demo_plan.hpp"
 
 #include "tests/support/catch.hpp"
 

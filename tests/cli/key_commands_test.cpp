@@ -1,8 +1,8 @@
-#include "cli/key_commands.hpp"
+#include "cli/commands/key_commands.hpp"
 
+#include "cli/commands/ring_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
-#include "cli/ring_commands.hpp"
 #include "tests/support/catch.hpp"
 
 using namespace ouro;

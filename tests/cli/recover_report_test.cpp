@@ -1,5 +1,5 @@
 // What `ouro cluster recover` prints and reads.
-#include "cli/recover_command.hpp"
+#include "cli/commands/recover_command.hpp"
 #include "tests/support/catch.hpp"
 
 #include <nlohmann/json.hpp>

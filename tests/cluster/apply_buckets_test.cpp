@@ -1,8 +1,8 @@
 // Properties of buckets, and the generations that keep the past out of sight.
-#include "cluster/arc_lists.hpp"
-#include "cluster/families.hpp"
-#include "cluster/state_view.hpp"
-#include "cluster/steward_plan.hpp"
+#include "cluster/planning/steward_plan.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/families.hpp"
+#include "cluster/state/state_view.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster {

@@ -1,5 +1,5 @@
 // A change of topology, step by step.
-#include "cluster/arc_lists.hpp"
+#include "cluster/state/arc_lists.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Joining, registering, giving up.
-#include "cluster/rules.hpp"
+#include "cluster/state/rules.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster {

@@ -1,5 +1,5 @@
 // Names of buckets that were dropped: remembered while they matter, and then forgotten.
-#include "cluster/names.hpp"
+#include "cluster/state/names.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster {

@@ -1,6 +1,6 @@
 #include "cluster/departures.hpp"
 
-#include "cluster/state_view.hpp"
+#include "cluster/state/state_view.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster {

@@ -1,4 +1,4 @@
-#include "cluster/identity.hpp"
+#include "cluster/state/identity.hpp"
 
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"

@@ -2,7 +2,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "base/random.hpp"
-#include "cluster/command_codec.hpp"
+#include "cluster/state/command_codec.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster {

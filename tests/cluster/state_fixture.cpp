@@ -1,6 +1,6 @@
 #include "tests/cluster/state_fixture.hpp"
 
-#include "cluster/arc_lists.hpp"
+#include "cluster/state/arc_lists.hpp"
 
 namespace ouro::cluster::testing {
 

@@ -1,10 +1,10 @@
 // States and commands for tests of the metadata.
 #pragma once
 
-#include "cluster/apply.hpp"
-#include "cluster/plan_hash.hpp"
-#include "cluster/state_check.hpp"
-#include "cluster/state_codec.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/state/plan_hash.hpp"
+#include "cluster/state/state_check.hpp"
+#include "cluster/state/state_codec.hpp"
 #include "ring/placement.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,7 +1,7 @@
 // Random commands, sensible and not, in every order.
 #include "base/random.hpp"
-#include "cluster/arc_lists.hpp"
-#include "cluster/command_codec.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/command_codec.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-#include "cluster/steward_plan.hpp"
+#include "cluster/planning/steward_plan.hpp"
 
-#include "cluster/topology_plan.hpp"
+#include "cluster/planning/topology_plan.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

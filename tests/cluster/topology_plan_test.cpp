@@ -1,7 +1,7 @@
 // What a plan says of a change before it is committed.
-#include "cluster/topology_plan.hpp"
-#include "cluster/arc_lists.hpp"
-#include "cluster/state_view.hpp"
+#include "cluster/planning/topology_plan.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/state_view.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

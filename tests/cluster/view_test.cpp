@@ -1,6 +1,6 @@
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 
-#include "cluster/families.hpp"
+#include "cluster/state/families.hpp"
 
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"

@@ -1,5 +1,5 @@
 // Who votes in the metadata group.
-#include "cluster/voters.hpp"
+#include "cluster/planning/voters.hpp"
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,8 +1,8 @@
 // Questions about a cluster that does not change by them.
-#include "cluster/what_if.hpp"
+#include "cluster/planning/what_if.hpp"
 
-#include "cluster/arc_lists.hpp"
-#include "cluster/topology_plan.hpp"
+#include "cluster/planning/topology_plan.hpp"
+#include "cluster/state/arc_lists.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // A node that leaves an arc may have one of the two copies of a write, and the other may be a hint
 // on the node that takes its place. So a third one must have it before the first goes.
-#include "cluster/arc_lists.hpp"
+#include "cluster/state/arc_lists.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <algorithm>

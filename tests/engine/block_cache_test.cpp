@@ -1,6 +1,6 @@
-#include "engine/block_cache.hpp"
+#include "engine/table/block_cache.hpp"
 
-#include "engine/block_format.hpp"
+#include "engine/table/block_format.hpp"
 #include "tests/engine/table_fixture.hpp"
 
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "engine/block_format.hpp"
+#include "engine/table/block_format.hpp"
 
 #include "base/coding.hpp"
 #include "tests/engine/table_fixture.hpp"

@@ -1,6 +1,6 @@
 // What the owner of a table lets go, and queues.
-#include "engine/compaction.hpp"
-#include "engine/merging_iterator.hpp"
+#include "engine/compaction/compaction.hpp"
+#include "engine/table/merging_iterator.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/table_fixture.hpp"
 

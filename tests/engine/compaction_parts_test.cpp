@@ -1,6 +1,6 @@
 // Compactions in parts, and files that need not be rewritten.
-#include "engine/compaction.hpp"
-#include "engine/merging_iterator.hpp"
+#include "engine/compaction/compaction.hpp"
+#include "engine/table/merging_iterator.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/table_fixture.hpp"
 

@@ -1,6 +1,6 @@
-#include "engine/compaction_picker.hpp"
+#include "engine/compaction/compaction_picker.hpp"
 
-#include "engine/compaction_split.hpp"
+#include "engine/compaction/compaction_split.hpp"
 #include "tests/support/catch.hpp"
 
 #include <deque>

@@ -1,6 +1,6 @@
 // What the picker's choices cost over a long life: bytes written, runs to read, space taken. A
 // model of sets of keys, no data; docs/decisions/0007-lazy-leveling.md has the figures.
-#include "engine/compaction_picker.hpp"
+#include "engine/compaction/compaction_picker.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>

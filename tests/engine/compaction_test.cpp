@@ -1,6 +1,6 @@
-#include "engine/compaction.hpp"
+#include "engine/compaction/compaction.hpp"
 
-#include "engine/merging_iterator.hpp"
+#include "engine/table/merging_iterator.hpp"
 #include "tests/engine/table_fixture.hpp"
 
 #include <set>

@@ -1,5 +1,5 @@
 // Readers, updates and the end of old states.
-#include "engine/current_state.hpp"
+#include "engine/version/current_state.hpp"
 
 #include "tests/support/catch.hpp"
 

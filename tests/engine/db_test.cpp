@@ -1,6 +1,6 @@
 #include "engine/db.hpp"
 
-#include "engine/file_names.hpp"
+#include "engine/common/file_names.hpp"
 #include "tests/engine/db_fixture.hpp"
 
 #include <string>

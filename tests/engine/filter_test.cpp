@@ -1,4 +1,4 @@
-#include "engine/filter.hpp"
+#include "engine/table/filter.hpp"
 
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"

@@ -4,11 +4,11 @@
 // and then never changed. In each there are two databases and, as text, what they hold.
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "engine/file_names.hpp"
-#include "engine/inspect.hpp"
-#include "engine/printable.hpp"
-#include "engine/table_format.hpp"
-#include "engine/wal_format.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/common/printable.hpp"
+#include "engine/offline/inspect.hpp"
+#include "engine/table/table_format.hpp"
+#include "engine/wal/wal_format.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/golden_path.hpp"
 

@@ -1,8 +1,8 @@
 // Looking at a database without opening it, and finding what is wrong with it.
-#include "engine/inspect.hpp"
+#include "engine/offline/inspect.hpp"
 
-#include "engine/file_names.hpp"
-#include "engine/printable.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/common/printable.hpp"
 #include "tests/engine/offline_fixture.hpp"
 
 #include <string>

@@ -1,8 +1,8 @@
-#include "engine/memtable.hpp"
+#include "engine/memtable/memtable.hpp"
 
 #include "base/coding.hpp"
 #include "base/random.hpp"
-#include "engine/point_read.hpp"
+#include "engine/common/point_read.hpp"
 #include "tests/support/catch.hpp"
 
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "engine/merging_iterator.hpp"
+#include "engine/table/merging_iterator.hpp"
 
 #include "tests/engine/table_fixture.hpp"
 

@@ -1,8 +1,8 @@
 // A closed database with tables of several levels and a log that was not flushed.
 #pragma once
 
-#include "engine/file_names.hpp"
-#include "engine/manifest.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/version/manifest.hpp"
 #include "tests/engine/db_fixture.hpp"
 
 #include <map>

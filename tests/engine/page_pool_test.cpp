@@ -1,6 +1,6 @@
-#include "engine/page_pool.hpp"
+#include "engine/memtable/page_pool.hpp"
 
-#include "engine/arena.hpp"
+#include "engine/memtable/arena.hpp"
 #include "tests/support/catch.hpp"
 
 #include <memory>

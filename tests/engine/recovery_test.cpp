@@ -1,9 +1,9 @@
 // What an open does with damage, with leftovers and with formats of the future.
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "engine/file_names.hpp"
-#include "engine/manifest.hpp"
-#include "engine/wal_format.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/version/manifest.hpp"
+#include "engine/wal/wal_format.hpp"
 #include "tests/engine/db_fixture.hpp"
 
 #include <string>

@@ -1,7 +1,7 @@
 // What repair brings back from each kind of damage, and what it refuses to decide.
-#include "engine/repair.hpp"
-#include "engine/file_names.hpp"
-#include "engine/wal_format.hpp"
+#include "engine/offline/repair.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/wal/wal_format.hpp"
 #include "tests/engine/offline_fixture.hpp"
 #include "tests/engine/torture.hpp"
 

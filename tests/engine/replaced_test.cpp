@@ -1,7 +1,7 @@
 // Does a repair without a manifest tell replaced table files from those in their place?
-#include "engine/file_names.hpp"
-#include "engine/repair.hpp"
-#include "engine/replaced_part.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/offline/repair.hpp"
+#include "engine/table/replaced_part.hpp"
 #include "tests/engine/offline_fixture.hpp"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // What is believed of files that contradict each other or that no manifest explains.
-#include "engine/survey.hpp"
+#include "engine/offline/survey.hpp"
 
-#include "engine/file_names.hpp"
-#include "engine/repair.hpp"
-#include "engine/table_builder.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/offline/repair.hpp"
+#include "engine/table/table_builder.hpp"
 #include "tests/engine/db_fixture.hpp"
 
 #include <string>

@@ -1,5 +1,5 @@
 #include "engine/db.hpp"
-#include "engine/table_format.hpp"
+#include "engine/table/table_format.hpp"
 #include "tests/engine/table_fixture.hpp"
 
 namespace ouro::engine {

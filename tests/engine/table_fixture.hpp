@@ -2,13 +2,13 @@
 #pragma once
 
 #include "base/random.hpp"
-#include "engine/block.hpp"
-#include "engine/file_names.hpp"
-#include "engine/table_builder.hpp"
-#include "engine/table_job.hpp"
-#include "engine/table_reader.hpp"
-#include "engine/table_store.hpp"
-#include "engine/version.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/compaction/table_job.hpp"
+#include "engine/table/block.hpp"
+#include "engine/table/table_builder.hpp"
+#include "engine/table/table_reader.hpp"
+#include "engine/table/table_store.hpp"
+#include "engine/version/version.hpp"
 #include "sim/file_system.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,6 +1,6 @@
-#include "engine/version.hpp"
+#include "engine/version/version.hpp"
 
-#include "engine/merging_iterator.hpp"
+#include "engine/table/merging_iterator.hpp"
 #include "tests/engine/table_fixture.hpp"
 
 namespace ouro::engine {

@@ -1,8 +1,8 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "engine/frame_packer.hpp"
-#include "engine/wal_reader.hpp"
-#include "engine/wal_writer.hpp"
+#include "engine/wal/frame_packer.hpp"
+#include "engine/wal/wal_reader.hpp"
+#include "engine/wal/wal_writer.hpp"
 #include "sim/file_system.hpp"
 #include "tests/engine/db_fixture.hpp"
 

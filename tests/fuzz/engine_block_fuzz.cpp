@@ -1,9 +1,9 @@
 // The parts of a table file behind their checksums: a block, an index, a filter. Whatever the bytes
 // are, they are refused, or what was made of them can be searched from end to end.
 #include "base/check.hpp"
-#include "engine/block_format.hpp"
-#include "engine/filter.hpp"
-#include "engine/table_index.hpp"
+#include "engine/table/block_format.hpp"
+#include "engine/table/filter.hpp"
+#include "engine/table/table_index.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/coding.hpp"
-#include "engine/log_frame.hpp"
+#include "engine/wal/log_frame.hpp"
 
 #include <cstdint>
 #include <string>

@@ -1,10 +1,10 @@
 // A write-ahead log from a damaged disk: reader, changes and batches must refuse it or read it,
 // whatever it is, and what was read must encode to the bytes it was read from.
 #include "base/check.hpp"
-#include "engine/file_names.hpp"
-#include "engine/frame_packer.hpp"
-#include "engine/wal_batch.hpp"
-#include "engine/wal_reader.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/wal/frame_packer.hpp"
+#include "engine/wal/wal_batch.hpp"
+#include "engine/wal/wal_reader.hpp"
 #include "sim/file_system.hpp"
 #include "tests/fuzz/engine_log.hpp"
 

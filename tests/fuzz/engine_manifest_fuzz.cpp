@@ -1,10 +1,10 @@
 // A manifest, a CURRENT and an export's list from a damaged disk: they must be refused or read,
 // whatever they are, and an edit that was read must mean the same once it is written again.
 #include "base/check.hpp"
-#include "engine/file_names.hpp"
-#include "engine/manifest.hpp"
-#include "engine/manifest_survey.hpp"
-#include "engine/range_export.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/db/range_export.hpp"
+#include "engine/offline/manifest_survey.hpp"
+#include "engine/version/manifest.hpp"
 #include "sim/file_system.hpp"
 #include "tests/fuzz/engine_log.hpp"
 

@@ -3,8 +3,8 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "engine/file_names.hpp"
-#include "engine/table_reader.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/table/table_reader.hpp"
 #include "sim/file_system.hpp"
 
 #include <cstddef>

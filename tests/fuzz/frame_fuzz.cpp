@@ -1,8 +1,8 @@
 // Bytes from a peer, cut at arbitrary places: the Hello and the frame reader must refuse or read
 // them, whatever they are, and what was read must encode to the bytes it was read from.
 #include "base/check.hpp"
-#include "net/frame_reader.hpp"
-#include "net/send_queue.hpp"
+#include "net/peer/frame_reader.hpp"
+#include "net/peer/send_queue.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,8 +1,8 @@
 // Feeds arbitrary bytes to the HTTP codec, whole and cut: nothing may crash, no bound may break,
 // and the outcome must not depend on the cuts. The first byte chooses their size.
 #include "base/check.hpp"
-#include "net/http_body.hpp"
-#include "net/http_codec.hpp"
+#include "net/http/http_body.hpp"
+#include "net/http/http_codec.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>

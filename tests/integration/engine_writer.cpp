@@ -8,8 +8,8 @@
 // A batch is made of its number and the seed alone, so the content after any number is known.
 #include "base/random.hpp"
 #include "engine/db.hpp"
-#include "net/posix_file_system.hpp"
-#include "net/thread_lane.hpp"
+#include "net/disk/posix_file_system.hpp"
+#include "net/os/thread_lane.hpp"
 
 #include <unistd.h>
 

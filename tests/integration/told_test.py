@@ -90,7 +90,7 @@ class Told(unittest.TestCase):
             told += [(path.name, line) for line in in_documents(path.read_text())]
         for path in ROOT.glob("src/cli/**/*.cpp"):
             told += [(path.name, line) for line in in_sources(path.read_text())]
-        advice = (ROOT / "src/api/overview/advice.cpp").read_text()
+        advice = (ROOT / "src/api/monitoring/overview/advice.cpp").read_text()
         told += [("advice.cpp", line) for line in re.findall(r'"ouro (.*?)"', advice)]
         self.assertGreater(len(told), 150)
         wrong = [f"{where}: ouro {line}: {problem}" for where, line in told if (problem := self.problem(words_of(line)))]

@@ -1,4 +1,4 @@
-#include "kv/arc_load.hpp"
+#include "kv/flow/arc_load.hpp"
 
 #include "tests/support/catch.hpp"
 

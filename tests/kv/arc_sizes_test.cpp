@@ -1,5 +1,5 @@
 // How much lies in an arc is known without reading all of it.
-#include "kv/arc_sizes.hpp"
+#include "kv/storage/arc_sizes.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 namespace ouro::kv {

@@ -1,4 +1,4 @@
-#include "kv/batch/batch_path.hpp"
+#include "kv/coordinator/batch_path.hpp"
 
 #include "runtime/coroutine.hpp"
 #include "tests/support/catch.hpp"

@@ -1,7 +1,7 @@
 // Where a bucket has keys: lists of small buckets read only there.
-#include "kv/bucket_places.hpp"
+#include "kv/storage/bucket_places.hpp"
 #include "kv/scan/page_scan.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <algorithm>

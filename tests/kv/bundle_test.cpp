@@ -1,4 +1,4 @@
-#include "kv/batch/bundle.hpp"
+#include "kv/wire/bundle.hpp"
 
 #include "tests/support/catch.hpp"
 

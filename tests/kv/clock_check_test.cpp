@@ -1,5 +1,5 @@
 // What time a node goes by whose wall clock contradicts those of others.
-#include "kv/clock_check.hpp"
+#include "kv/model/clock_check.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,6 +1,6 @@
 // Boots that ended take no room in a clock, and count as seen for ever (rule R14).
-#include "cluster/command_codec.hpp"
-#include "kv/dot_set.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "kv/model/dot_set.hpp"
 #include "kv/repair/boot_closer.hpp"
 #include "raft/types.hpp"
 #include "tests/kv/samples.hpp"

@@ -1,4 +1,4 @@
-#include "kv/context.hpp"
+#include "kv/model/context.hpp"
 
 #include "base/base64.hpp"
 #include "base/hash.hpp"

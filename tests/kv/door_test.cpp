@@ -1,4 +1,4 @@
-#include "kv/door.hpp"
+#include "kv/flow/door.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "kv/dot_set.hpp"
+#include "kv/model/dot_set.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

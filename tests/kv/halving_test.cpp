@@ -1,6 +1,6 @@
 // The arcs are doubled: both halves of an arc have what it had, and go their own ways.
-#include "kv/halving.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/halving.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <vector>

@@ -1,7 +1,7 @@
-#include "kv/hand_over.hpp"
+#include "kv/transfer/hand_over.hpp"
 
-#include "kv/homes.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/replica/homes.hpp"
+#include "kv/wire/wire_parts.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 namespace ouro::kv {

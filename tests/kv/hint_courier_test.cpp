@@ -3,7 +3,7 @@
 
 #include "base/check.hpp"
 #include "kv/hints/hint_desk.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 

@@ -1,8 +1,8 @@
 #include "kv/hints/hint_places.hpp"
 
 #include "kv/hints/hint.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 

@@ -1,7 +1,7 @@
 // A hint is known for as long as it is on the disk, however slow that is.
 #include "kv/hints/hint_shelf.hpp"
 
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 

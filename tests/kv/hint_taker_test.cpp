@@ -1,6 +1,6 @@
 #include "kv/hints/hint_taker.hpp"
 
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 

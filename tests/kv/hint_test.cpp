@@ -1,7 +1,7 @@
 #include "kv/hints/hint.hpp"
 
 #include "kv/hints/hint_wire.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/storage_key.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,5 +1,5 @@
 // What becomes of a write that a retry carried out a second time, on the disks of replicas.
-#include "kv/shown.hpp"
+#include "kv/model/shown.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <algorithm>

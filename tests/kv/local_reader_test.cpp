@@ -1,4 +1,4 @@
-#include "kv/local_reader.hpp"
+#include "kv/storage/local_reader.hpp"
 
 #include "tests/kv/transfer_steps.hpp"
 

@@ -1,5 +1,5 @@
 // Random histories of writes, frames and exchanges against a plain account of who covered what.
-#include "kv/merge.hpp"
+#include "kv/model/merge.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

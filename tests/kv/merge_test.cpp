@@ -1,4 +1,4 @@
-#include "kv/merge.hpp"
+#include "kv/model/merge.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,6 +1,6 @@
 // Histories in which a weaker rule loses a write or brings one back. The numbers are those of the
 // counter-examples in docs/replication.md.
-#include "kv/merge.hpp"
+#include "kv/model/merge.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,5 +1,5 @@
 // How many of those that had an arc must tell what they had, and who is named if they do not.
-#include "kv/old_owners.hpp"
+#include "kv/transfer/old_owners.hpp"
 
 #include "tests/cluster/state_fixture.hpp"
 #include "tests/support/catch.hpp"

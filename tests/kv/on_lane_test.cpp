@@ -1,4 +1,4 @@
-#include "kv/on_lane.hpp"
+#include "kv/flow/on_lane.hpp"
 
 #include "sim/clock.hpp"
 #include "sim/lane.hpp"

@@ -1,4 +1,4 @@
-#include "kv/pace.hpp"
+#include "kv/flow/pace.hpp"
 
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"

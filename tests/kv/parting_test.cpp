@@ -1,5 +1,5 @@
 // A bucket gets replicas of its own: it takes its part of the arcs' clocks with it.
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 namespace ouro::kv {

@@ -1,5 +1,5 @@
 // What streams prove about an arc's keys.
-#include "kv/passed.hpp"
+#include "kv/model/passed.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "kv/peer_watch.hpp"
+#include "kv/flow/peer_watch.hpp"
 
 #include "sim/clock.hpp"
 #include "tests/support/catch.hpp"

@@ -1,4 +1,4 @@
-#include "kv/read_quorum.hpp"
+#include "kv/model/read_quorum.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,7 +1,7 @@
 #include "base/random.hpp"
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/shown.hpp"
 #include "kv/request.hpp"
-#include "kv/shown.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,5 +1,5 @@
-#include "kv/hot_keys.hpp"
-#include "kv/slow_requests.hpp"
+#include "kv/flow/hot_keys.hpp"
+#include "kv/flow/slow_requests.hpp"
 
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"

@@ -1,9 +1,9 @@
-#include "kv/retries.hpp"
+#include "kv/model/retries.hpp"
 
-#include "kv/expiry.hpp"
-#include "kv/merge.hpp"
-#include "kv/read_quorum.hpp"
-#include "kv/shown.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/read_quorum.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/storage/expiry.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/random.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/merge.hpp"
-#include "kv/object.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/object.hpp"
 
 #include <cstdint>
 #include <map>

@@ -1,4 +1,4 @@
-#include "kv/shown.hpp"
+#include "kv/model/shown.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

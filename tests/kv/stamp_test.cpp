@@ -1,4 +1,4 @@
-#include "kv/stamp.hpp"
+#include "kv/model/stamp.hpp"
 
 #include "base/random.hpp"
 #include "tests/kv/transfer_fixture.hpp"

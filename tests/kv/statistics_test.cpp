@@ -1,4 +1,4 @@
-#include "kv/statistics_list.hpp"
+#include "kv/flow/statistics_list.hpp"
 
 #include "tests/support/catch.hpp"
 

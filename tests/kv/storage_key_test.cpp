@@ -1,4 +1,4 @@
-#include "kv/storage_key.hpp"
+#include "kv/model/storage_key.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

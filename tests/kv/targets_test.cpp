@@ -1,4 +1,4 @@
-#include "kv/targets.hpp"
+#include "kv/model/targets.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

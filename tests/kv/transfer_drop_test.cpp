@@ -1,5 +1,5 @@
 // An arc that a node no longer owns is removed from it, whole, and may come back.
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"

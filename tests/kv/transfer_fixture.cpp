@@ -1,8 +1,8 @@
 #include "tests/kv/transfer_fixture.hpp"
 
 #include "base/coding.hpp"
-#include "kv/halving.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/halving.hpp"
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <bit>

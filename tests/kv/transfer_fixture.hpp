@@ -2,13 +2,13 @@
 #pragma once
 
 #include "kv/hints/hint_desk.hpp"
-#include "kv/home_store.hpp"
-#include "kv/homes.hpp"
-#include "kv/local_reader.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
-#include "kv/transfer_receiver.hpp"
-#include "kv/transfer_source.hpp"
+#include "kv/replica/home_store.hpp"
+#include "kv/replica/homes.hpp"
+#include "kv/storage/local_reader.hpp"
+#include "kv/transfer/transfer_receiver.hpp"
+#include "kv/transfer/transfer_source.hpp"
 #include "sim/machine.hpp"
 #include "sim/network.hpp"
 #include "sim/run.hpp"

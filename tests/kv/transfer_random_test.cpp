@@ -1,7 +1,7 @@
 // Random lives of three replicas between which an arc moves, against an ideal one in memory.
 //
 // OURO_SEED=N runs that seed alone; OURO_COUNT=M runs M seeds.
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"

@@ -1,7 +1,7 @@
 // What tests of moving arcs do again and again.
 #pragma once
 
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
 

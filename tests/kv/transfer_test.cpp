@@ -1,6 +1,6 @@
 // An arc moves from one store to another while both are written to, and either may crash.
 #include "kv/request.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"

@@ -1,5 +1,5 @@
 // Transfer messages read as they were written, and damage is refused.
-#include "kv/transfer_wire.hpp"
+#include "kv/wire/transfer_wire.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "kv/turns.hpp"
+#include "kv/flow/turns.hpp"
 
 #include "runtime/coroutine.hpp"
 #include "tests/support/catch.hpp"

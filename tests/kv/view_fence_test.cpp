@@ -1,5 +1,5 @@
 // Which fence a view of the cluster makes.
-#include "kv/view_fence.hpp"
+#include "kv/replica/view_fence.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
 

@@ -1,4 +1,4 @@
-#include "kv/wire.hpp"
+#include "kv/wire/wire.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

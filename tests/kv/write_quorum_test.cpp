@@ -1,4 +1,4 @@
-#include "kv/write_quorum.hpp"
+#include "kv/model/write_quorum.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,6 +1,6 @@
-#include "kv/write_terms.hpp"
+#include "kv/coordinator/write_terms.hpp"
 
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>

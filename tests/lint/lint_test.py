@@ -73,7 +73,7 @@ class Layers(Lint):
         self.rejects(check_layers, {"ring/ring.cpp": "#include <boost/asio/post.hpp>\n"}, "may not use")
         self.rejects(check_layers, {"src/kv/coordinator.cpp": '#include "kv.pb.h"\n'}, "wire")
         self.rejects(check_layers, {"src/api/routes.cpp": "#include <nlohmann/json.hpp>\n"}, "json")
-        self.accepts(check_layers, {"src/kv/wire.cpp": '#include "kv.pb.h"\n',
+        self.accepts(check_layers, {"src/kv/wire/wire.cpp": '#include "kv.pb.h"\n',
                                     "src/api/ring_json.cpp": "#include <nlohmann/json.hpp>\n"})
 
     def test_the_whole_of_asio_is_never_included(self):

@@ -1,7 +1,7 @@
 // A change of the cluster, while others list and watch.
 #pragma once
 
-#include "cluster/commands.hpp"
+#include "cluster/state/commands.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,7 +1,7 @@
 // Lists while nodes crash, networks part and keys come and go.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 200).
-#include "cluster/commands.hpp"
+#include "cluster/state/commands.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/many/changes.hpp"

@@ -1,9 +1,9 @@
 // Watches while nodes crash and networks part.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 200).
-#include "cluster/commands.hpp"
-#include "kv/context.hpp"
-#include "kv/placed.hpp"
+#include "cluster/state/commands.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/many/changes.hpp"

@@ -1,5 +1,5 @@
-#include "net/http_codec.hpp"
-#include "net/http_body.hpp"
+#include "net/http/http_codec.hpp"
+#include "net/http/http_body.hpp"
 
 #include "tests/support/catch.hpp"
 

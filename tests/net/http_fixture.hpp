@@ -2,9 +2,9 @@
 // it is told to.
 #pragma once
 
-#include "net/http_client.hpp"
-#include "net/http_server.hpp"
-#include "net/io_clock.hpp"
+#include "net/http/http_client.hpp"
+#include "net/http/http_server.hpp"
+#include "net/os/io_clock.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>

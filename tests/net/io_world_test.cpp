@@ -1,6 +1,6 @@
 #include "net/io_world.hpp"
 
-#include "net/signals.hpp"
+#include "net/os/signals.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/reply.hpp"
 #include "tests/net/peer_test_node.hpp"

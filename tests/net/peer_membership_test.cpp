@@ -1,5 +1,5 @@
 // Who is let in, who is not any more, and what somebody may ask who does not belong yet.
-#include "net/peer_transport.hpp"
+#include "net/peer/peer_transport.hpp"
 #include "runtime/frame.hpp"
 #include "tests/net/peer_test_node.hpp"
 

@@ -1,8 +1,8 @@
 // Nodes of one process that talk over loopback, and what they may answer.
 #pragma once
 
-#include "net/io_clock.hpp"
-#include "net/peer_transport.hpp"
+#include "net/os/io_clock.hpp"
+#include "net/peer/peer_transport.hpp"
 #include "runtime/reply.hpp"
 #include "tests/support/catch.hpp"
 

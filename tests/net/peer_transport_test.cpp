@@ -1,6 +1,6 @@
-#include "net/peer_transport.hpp"
+#include "net/peer/peer_transport.hpp"
 
-#include "net/io_clock.hpp"
+#include "net/os/io_clock.hpp"
 #include "runtime/reply.hpp"
 #include "tests/net/peer_test_node.hpp"
 #include "tests/support/catch.hpp"

@@ -1,5 +1,5 @@
 // The transport against peers that a test writes byte by byte.
-#include "net/peer_transport.hpp"
+#include "net/peer/peer_transport.hpp"
 #include "runtime/frame.hpp"
 #include "tests/net/peer_test_node.hpp"
 

@@ -1,4 +1,4 @@
-#include "net/pending_calls.hpp"
+#include "net/peer/pending_calls.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,6 +1,6 @@
-#include "net/posix_file_system.hpp"
+#include "net/disk/posix_file_system.hpp"
 
-#include "net/posix_file.hpp"
+#include "net/disk/posix_file.hpp"
 #include "tests/support/file_system_contract.hpp"
 #include "tests/support/temporary_directory.hpp"
 

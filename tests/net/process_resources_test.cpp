@@ -1,4 +1,4 @@
-#include "net/process_resources.hpp"
+#include "net/os/process_resources.hpp"
 
 #include "tests/support/catch.hpp"
 

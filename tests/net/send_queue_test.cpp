@@ -1,6 +1,6 @@
-#include "net/send_queue.hpp"
+#include "net/peer/send_queue.hpp"
 
-#include "net/frame_reader.hpp"
+#include "net/peer/frame_reader.hpp"
 
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"

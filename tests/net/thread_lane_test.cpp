@@ -1,4 +1,4 @@
-#include "net/thread_lane.hpp"
+#include "net/os/thread_lane.hpp"
 
 #include "tests/support/catch.hpp"
 

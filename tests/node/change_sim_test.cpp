@@ -4,7 +4,7 @@
 // clients write. Nothing acknowledged is lost, and every change ends.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_CHANGE_COUNT=M runs M seeds from there (default 150).
-#include "cluster/state_check.hpp"
+#include "cluster/state/state_check.hpp"
 #include "sim/run.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/sim_cluster.hpp"

@@ -1,7 +1,7 @@
 // Nodes join, leave and are replaced while clients write: one truth at a time, in the simulator.
 #include "base/coding.hpp"
 #include "base/random.hpp"
-#include "cluster/plan_hash.hpp"
+#include "cluster/state/plan_hash.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"

@@ -1,6 +1,6 @@
 // Lists of a simulated cluster: in the order of the keys however many there are, and as the
 // replicas of each key agree.
-#include "kv/batch/together.hpp"
+#include "kv/coordinator/together.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"

@@ -1,7 +1,7 @@
 #include "tests/node/sim_cluster.hpp"
 
 #include "base/check.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "node/storage.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"

@@ -1,7 +1,7 @@
 // Where the time of a followed request goes, in a simulated cluster of three.
 #include "runtime/trace.hpp"
 
-#include "kv/placed.hpp"
+#include "kv/model/placed.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"

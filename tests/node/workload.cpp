@@ -1,9 +1,9 @@
 #include "tests/node/workload.hpp"
 
 #include "base/check.hpp"
-#include "kv/object.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // What is kept for replicas that are away, and what becomes of it.
-#include "cluster/commands.hpp"
+#include "cluster/state/commands.hpp"
 #include "sim/run.hpp"
 #include "tests/scenarios/stage.hpp"
 

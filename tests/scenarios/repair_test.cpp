@@ -1,5 +1,5 @@
 // Replicas come to hold the same though nobody reads, and nothing that ended comes back.
-#include "cluster/commands.hpp"
+#include "cluster/state/commands.hpp"
 #include "sim/run.hpp"
 #include "tests/scenarios/stage.hpp"
 

@@ -1,6 +1,6 @@
 // A node is away with what nobody else knows of, and the others go on without it.
-#include "kv/placed.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/storage/tables.hpp"
 #include "sim/run.hpp"
 #include "tests/scenarios/stage.hpp"
 

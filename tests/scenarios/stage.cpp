@@ -1,6 +1,6 @@
 #include "tests/scenarios/stage.hpp"
 
-#include "engine/repair.hpp"
+#include "engine/offline/repair.hpp"
 #include "sim/run.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // A cluster whose state stays as a configuration describes it, until a test says otherwise.
 #pragma once
 
-#include "cluster/state_view.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/state_view.hpp"
+#include "cluster/state/view.hpp"
 #include "tests/support/catch.hpp"
 
 #include <memory>

@@ -1,8 +1,8 @@
 #include "cli/commands/command_set.hpp"
 
 #include "cli/command_line.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/key_commands.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
 

@@ -4,7 +4,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/tar.hpp"
-#include "net/posix_file_system.hpp"
+#include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
 #include <sys/resource.h>

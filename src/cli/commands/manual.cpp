@@ -1,6 +1,6 @@
 #include "cli/commands/manual.hpp"
 
-#include "api/version.hpp"
+#include "api/http/version.hpp"
 #include "cli/settings.hpp"
 
 #include <fmt/format.h>

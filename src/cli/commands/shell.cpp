@@ -5,7 +5,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
-#include "net/posix_file_system.hpp"
+#include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include "kv/feed/arc_activity.hpp"
 
 #include "base/hash.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "engine/db.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/storage_key.hpp"
 
 #include <cstdint>
 #include <map>

@@ -1,8 +1,8 @@
 #include "kv/feed/change_log.hpp"
 
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/storage/transfer_scan.hpp"
 
 #include <map>
 #include <utility>
@@ -85,7 +85,8 @@ class NewsReader {
   std::map<std::string, DotSet> keys_;
 };
 
-/// Rows that are still with an arc that was cut in two (kv/halving.hpp) would pass for trimmed.
+/// Rows that are still with an arc that was cut in two (kv/storage/halving.hpp) would pass for
+/// trimmed.
 Status check_logs_whole(engine::Db& db, const engine::Snapshot& snapshot) {
   engine::ReadOptions options;
   options.snapshot = &snapshot;

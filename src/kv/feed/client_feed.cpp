@@ -1,11 +1,11 @@
 #include "kv/feed/client_feed.hpp"
 
 #include "base/hash.hpp"
-#include "kv/context.hpp"
-#include "kv/failure.hpp"
-#include "kv/feed/log_retention.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/failure.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/replica/log_retention.hpp"
 #include "kv/scan/list_items.hpp"
-#include "kv/storage_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "base/coding.hpp"
 #include "kv/scan/cursor_seal.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <algorithm>
 #include <set>

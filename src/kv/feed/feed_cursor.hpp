@@ -1,7 +1,7 @@
 // What was a client told of?
 #pragma once
 
-#include "kv/dot_set.hpp"
+#include "kv/model/dot_set.hpp"
 #include "ring/token.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 #include "kv/feed/feed_messages.hpp"
 
 #include "base/coding.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <utility>
 

@@ -6,7 +6,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
-#include "kv/dot_set.hpp"
+#include "kv/model/dot_set.hpp"
 #include "ring/token.hpp"
 #include "runtime/message.hpp"
 

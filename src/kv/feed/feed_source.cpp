@@ -1,8 +1,8 @@
 #include "kv/feed/feed_source.hpp"
 
-#include "kv/epochs.hpp"
 #include "kv/feed/change_log.hpp"
-#include "kv/on_lane.hpp"
+#include "kv/flow/epochs.hpp"
+#include "kv/flow/on_lane.hpp"
 #include "kv/scan/replica_check.hpp"
 
 #include <algorithm>

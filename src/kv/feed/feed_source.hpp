@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/lane.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/feed/arc_activity.hpp"
 #include "kv/feed/feed_messages.hpp"

@@ -3,7 +3,7 @@
 
 #include "kv/feed/feed_messages.hpp"
 #include "kv/feed/feed_source.hpp"
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 
 #include <map>
 #include <memory>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kv/feed/feed_source.hpp"
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 
 #include <cstdint>
 #include <set>

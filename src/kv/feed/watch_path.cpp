@@ -1,8 +1,8 @@
 #include "kv/feed/watch_path.hpp"
 
-#include "cluster/families.hpp"
-#include "kv/failure.hpp"
-#include "kv/placed.hpp"
+#include "cluster/state/families.hpp"
+#include "kv/model/failure.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <utility>

@@ -3,10 +3,10 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "kv/object.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/strict_reader.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/model/strict_reader.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <set>
 #include <utility>

@@ -4,9 +4,9 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
-#include "cluster/view.hpp"
-#include "kv/dot.hpp"
-#include "kv/merge.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/model/dot.hpp"
+#include "kv/model/merge.hpp"
 #include "ring/token.hpp"
 #include "runtime/clock.hpp"
 

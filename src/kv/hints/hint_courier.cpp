@@ -1,6 +1,6 @@
 #include "kv/hints/hint_courier.hpp"
 
-#include "kv/placed.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

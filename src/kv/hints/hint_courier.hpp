@@ -1,8 +1,8 @@
 // Brings hints to those for whom they were kept.
 #pragma once
 
-#include "cluster/view.hpp"
-#include "kv/governor.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/flow/governor.hpp"
 #include "kv/hints/hint_relay.hpp"
 #include "kv/hints/hint_route.hpp"
 #include "kv/hints/hint_shelf.hpp"

@@ -1,6 +1,6 @@
 #include "kv/hints/hint_desk.hpp"
 
-#include "kv/epochs.hpp"
+#include "kv/flow/epochs.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"

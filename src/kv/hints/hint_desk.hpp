@@ -1,7 +1,7 @@
 // The way from any event loop of a node, and from other nodes, to the hints that it keeps.
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/hints/hint_courier.hpp"
 #include "kv/hints/hint_reader.hpp"
 #include "kv/hints/hint_shelf.hpp"

@@ -2,8 +2,8 @@
 
 #include "base/coding.hpp"
 #include "kv/hints/hint.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 #include <limits>

@@ -1,11 +1,11 @@
 #include "kv/hints/hint_reader.hpp"
 
 #include "base/coding.hpp"
-#include "kv/merge.hpp"
-#include "kv/on_lane.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 #include <utility>

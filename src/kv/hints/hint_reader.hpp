@@ -3,12 +3,12 @@
 
 #include "base/lane.hpp"
 #include "base/result.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/dot_set.hpp"
+#include "kv/flow/patience.hpp"
 #include "kv/hints/hint_wire.hpp"
-#include "kv/object.hpp"
-#include "kv/patience.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/object.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
 // Has others keep the hints of a node that leaves and cannot wait for their targets.
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/hints/hint_wire.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/nursery.hpp"

@@ -1,7 +1,7 @@
 // Whose is a hint by now? Pure deciding.
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/hints/hint.hpp"
 
 #include <functional>

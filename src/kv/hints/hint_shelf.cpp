@@ -1,7 +1,7 @@
 #include "kv/hints/hint_shelf.hpp"
 
-#include "kv/committed.hpp"
-#include "kv/tables.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 #include <string>

@@ -4,9 +4,9 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
+#include "kv/flow/statistics.hpp"
 #include "kv/hints/hint_limits.hpp"
 #include "kv/hints/hint_reader.hpp"
-#include "kv/statistics.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 

@@ -1,7 +1,7 @@
 #include "kv/hints/hint_taker.hpp"
 
-#include "kv/epochs.hpp"
-#include "kv/placed.hpp"
+#include "kv/flow/epochs.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

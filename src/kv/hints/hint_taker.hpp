@@ -1,11 +1,11 @@
 // Takes in what others kept for this node.
 #pragma once
 
-#include "cluster/view.hpp"
-#include "kv/governor.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/flow/governor.hpp"
 #include "kv/hints/hint_arrivals.hpp"
 #include "kv/hints/hint_wire.hpp"
-#include "kv/homes.hpp"
+#include "kv/replica/homes.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"

@@ -1,8 +1,8 @@
 #include "kv/hints/hint_wire.hpp"
 
 #include "base/coding.hpp"
-#include "kv/strict_reader.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/model/strict_reader.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <limits>
 #include <utility>

@@ -1,12 +1,12 @@
 // Who keeps a write for replicas that do not take it?
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/hints/hint.hpp"
 #include "kv/hints/hint_reader.hpp"
-#include "kv/part.hpp"
-#include "kv/placed.hpp"
-#include "kv/targets.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/targets.hpp"
+#include "kv/replica/part.hpp"
 
 #include <cstddef>
 #include <map>

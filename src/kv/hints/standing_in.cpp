@@ -1,8 +1,8 @@
 #include "kv/hints/standing_in.hpp"
 
 #include "kv/hints/stand_ins.hpp"
-#include "kv/read_quorum.hpp"
-#include "kv/wire.hpp"
+#include "kv/model/read_quorum.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 

@@ -1,9 +1,9 @@
 // Over what does a node coordinate a write of a key of which it is no replica?
 #pragma once
 
-#include "kv/local_reader.hpp"
-#include "kv/part.hpp"
-#include "kv/placed.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/replica/part.hpp"
+#include "kv/storage/local_reader.hpp"
 
 namespace ouro::kv {
 

@@ -1,6 +1,6 @@
 #include "kv/repair/agreement.hpp"
 
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <utility>
 

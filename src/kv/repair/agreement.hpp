@@ -4,8 +4,8 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/storage_key.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>

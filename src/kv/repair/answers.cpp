@@ -1,10 +1,10 @@
 #include "kv/repair/answers.hpp"
 
-#include "kv/epochs.hpp"
+#include "kv/flow/epochs.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/repair/door.hpp"
 #include "kv/repair/examiner.hpp"
-#include "kv/wire.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <utility>

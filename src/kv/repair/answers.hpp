@@ -1,7 +1,7 @@
 // What other nodes' anti-entropy asks of this node.
 #pragma once
 
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "kv/repair/arc_scrub.hpp"
 
-#include "kv/on_lane.hpp"
-#include "kv/placed.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -10,12 +10,12 @@
 #pragma once
 
 #include "base/lane.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/governor.hpp"
-#include "kv/home_store.hpp"
+#include "kv/flow/governor.hpp"
 #include "kv/repair/desk.hpp"
 #include "kv/repair/scrub_sums.hpp"
+#include "kv/replica/home_store.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 

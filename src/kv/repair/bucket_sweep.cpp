@@ -1,12 +1,12 @@
 #include "kv/repair/bucket_sweep.hpp"
 
 #include "base/coding.hpp"
-#include "kv/bucket_places.hpp"
-#include "kv/committed.hpp"
-#include "kv/names.hpp"
-#include "kv/on_lane.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/flow/on_lane.hpp"
 #include "kv/repair/in_pieces.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <utility>
 
@@ -16,7 +16,7 @@ namespace {
 /// In the table `clocks`: up to which generation the data table was swept.
 constexpr std::string_view swept_key = "g";
 
-/// Once, in a directory that has no rows of places and names yet (kv/bucket_places.hpp).
+/// Once, in a directory that has no rows of places and names yet (kv/storage/bucket_places.hpp).
 Task<Status> index_all(const BucketSweep::Parts& parts, const bool& closing) {
   auto looking = on_lane<bool>(parts.lane, [&db = parts.db] { return is_indexed(db); });
   const Result<bool> indexed = co_await std::move(looking);

@@ -7,10 +7,10 @@
 
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/governor.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/flow/governor.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 

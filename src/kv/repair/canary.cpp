@@ -1,6 +1,6 @@
 // The daily proof that anti-entropy brings a write everywhere and that the scrub finds what
 // differs.
-#include "kv/placed.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/repair/arc_scrub.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -1,6 +1,6 @@
 #include "kv/repair/compare_wire.hpp"
 
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <string>
 #include <utility>

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
 

@@ -6,7 +6,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
@@ -71,7 +71,7 @@ struct RepairStatus {
   std::uint64_t arcs_streamed = 0;  ///< Whole, where the dot log did not reach back far enough.
   std::uint64_t differing_arcs = 0;
   std::uint64_t unsettled_arcs = 0;     ///< With keys that still wait for writes known to be dead.
-  std::uint64_t arcs_to_hand_over = 0;  ///< Not this node's any more (kv/hand_over.hpp).
+  std::uint64_t arcs_to_hand_over = 0;  ///< Not this node's any more (kv/transfer/hand_over.hpp).
   Duration oldest_missing{};            ///< Of the writes that some owner lacks.
   std::uint64_t clock_bytes = 0, log_rows = 0, log_bytes = 0;
   std::uint64_t swept_keys = 0;  ///< Of dropped buckets, removed from the disk in this run.

@@ -1,6 +1,6 @@
 #include "kv/repair/door.hpp"
 
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <chrono>

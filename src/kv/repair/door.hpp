@@ -2,8 +2,8 @@
 // on all (docs/formats.md, "Comparison messages").
 #pragma once
 
-#include "kv/part.hpp"
 #include "kv/repair/desk.hpp"
+#include "kv/replica/part.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>

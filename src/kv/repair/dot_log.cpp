@@ -1,7 +1,7 @@
 #include "kv/repair/dot_log.hpp"
 
-#include "kv/object.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/object.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 

@@ -5,8 +5,8 @@
 
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/storage_key.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstddef>

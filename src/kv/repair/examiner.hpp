@@ -1,10 +1,10 @@
 // Asks all who may have something of a key for it.
 #pragma once
 
-#include "kv/part.hpp"
-#include "kv/placed.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/repair/forensics.hpp"
 #include "kv/repair/key_notes.hpp"
+#include "kv/replica/part.hpp"
 
 namespace ouro::kv {
 

@@ -1,7 +1,7 @@
 #include "kv/repair/forensics.hpp"
 
-#include "kv/read_quorum.hpp"
-#include "kv/shown.hpp"
+#include "kv/model/read_quorum.hpp"
+#include "kv/model/shown.hpp"
 
 #include <algorithm>
 #include <optional>

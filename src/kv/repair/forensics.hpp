@@ -4,12 +4,12 @@
 #pragma once
 
 #include "base/node_id.hpp"
-#include "cluster/view.hpp"
-#include "kv/dot.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/object.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/model/dot.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/request.hpp"
-#include "kv/storage_key.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 

@@ -1,12 +1,12 @@
 #include "kv/repair/former_keys.hpp"
 
-#include "kv/context.hpp"
-#include "kv/names.hpp"
-#include "kv/on_lane.hpp"
-#include "kv/placed.hpp"
-#include "kv/shown.hpp"
-#include "kv/tables.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -10,7 +10,7 @@
 #include "base/lane.hpp"
 #include "engine/db.hpp"
 #include "kv/coordinator.hpp"
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 
 #include <functional>
 #include <memory>

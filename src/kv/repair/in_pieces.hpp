@@ -1,7 +1,7 @@
 // A large piece of background work, asked for bit by bit: others get their turns in between.
 #pragma once
 
-#include "kv/governor.hpp"
+#include "kv/flow/governor.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <cstddef>

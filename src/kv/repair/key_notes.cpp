@@ -1,6 +1,6 @@
 #include "kv/repair/key_notes.hpp"
 
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <utility>
 

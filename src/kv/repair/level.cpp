@@ -31,7 +31,7 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline) {
   }
 }
 
-/// Those that wait to be handed over (kv/hand_over.hpp): they may hold what no owner has.
+/// Those that wait to be handed over (kv/transfer/hand_over.hpp): they may hold what no owner has.
 std::vector<ArcId> AntiEntropy::left_arcs(const cluster::View& view) const {
   std::vector<ArcId> arcs = parts_.home.arcs();
   std::erase_if(arcs, [&](ArcId arc) {

@@ -1,6 +1,6 @@
 #include "kv/repair/name_closer.hpp"
 
-#include "cluster/names.hpp"
+#include "cluster/state/names.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

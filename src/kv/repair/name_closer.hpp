@@ -2,7 +2,7 @@
 //
 // A dropped bucket's generation keeps its past out of sight, so the metadata log has to know its
 // name: until no member has a key of it any more, and nobody uses the name again. Where many have
-// gathered the cluster's leader asks all members, in two steps (cluster/apply_names.cpp).
+// gathered the cluster's leader asks all members, in two steps (cluster/apply/apply_names.cpp).
 #pragma once
 
 #include "kv/repair/boot_closer.hpp"

@@ -1,5 +1,5 @@
 // What does anti-entropy know of a single key?
-#include "kv/on_lane.hpp"
+#include "kv/flow/on_lane.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/dot_log.hpp"
 

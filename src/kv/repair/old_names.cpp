@@ -1,8 +1,8 @@
 #include "kv/repair/old_names.hpp"
 
-#include "kv/bucket_places.hpp"
 #include "kv/repair/bucket_sweep.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <string_view>
 #include <utility>

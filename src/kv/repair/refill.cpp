@@ -2,10 +2,10 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "engine/repair.hpp"
-#include "kv/bucket_places.hpp"
-#include "kv/committed.hpp"
-#include "kv/tables.hpp"
+#include "engine/offline/repair.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

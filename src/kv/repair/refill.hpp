@@ -7,9 +7,9 @@
 #pragma once
 
 #include "base/file_system.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/homes.hpp"
+#include "kv/replica/homes.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 

@@ -1,6 +1,6 @@
 #include "kv/repair/refill_door.hpp"
 
-#include "kv/transfer_wire.hpp"
+#include "kv/wire/transfer_wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/not_served.hpp"
 

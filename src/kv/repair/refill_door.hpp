@@ -1,7 +1,7 @@
 // What does a node answer while it fetches what a repair of its database has cost it?
 #pragma once
 
-#include "kv/homes.hpp"
+#include "kv/replica/homes.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
 

@@ -2,14 +2,14 @@
 //
 // No clock says that: a node may be away for a month with a write that nobody else knows of. So now
 // and then, when all members are there, a node waits for its own sync point (Hints::sync()), and
-// then does what must wait for that: it lets the remains of deletes go (kv/expiry.hpp), and moves
-// keys out of former generations (kv/repair/former_keys.hpp).
+// then does what must wait for that: it lets the remains of deletes go (kv/storage/expiry.hpp), and
+// moves keys out of former generations (kv/repair/former_keys.hpp).
 #pragma once
 
-#include "kv/expiry.hpp"
 #include "kv/hints/hint_arrivals.hpp"
-#include "kv/part.hpp"
 #include "kv/repair/former_keys.hpp"
+#include "kv/replica/part.hpp"
+#include "kv/storage/expiry.hpp"
 #include "runtime/nursery.hpp"
 
 #include <memory>

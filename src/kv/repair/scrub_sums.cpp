@@ -1,10 +1,10 @@
 #include "kv/repair/scrub_sums.hpp"
 
 #include "base/hash.hpp"
-#include "kv/object.hpp"
-#include "kv/shown.hpp"
-#include "kv/tables.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <utility>
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
 

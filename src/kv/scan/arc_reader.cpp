@@ -1,7 +1,7 @@
 #include "kv/scan/arc_reader.hpp"
 
-#include "kv/failure.hpp"
 #include "kv/hints/stand_ins.hpp"
+#include "kv/model/failure.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"

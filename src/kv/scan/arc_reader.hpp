@@ -1,7 +1,7 @@
 // Many keys of many arcs, as R replicas of each agree on them.
 #pragma once
 
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "kv/scan/coverage.hpp"
 #include "kv/scan/merge_pages.hpp"

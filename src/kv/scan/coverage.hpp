@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
-#include "kv/targets.hpp"
+#include "kv/model/targets.hpp"
 
 #include <cstddef>
 #include <set>

@@ -1,10 +1,10 @@
 // Hints as a part of a list.
 #include "kv/hints/hint.hpp"
-#include "kv/merge.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/scan/wanted_keys.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 #include <map>

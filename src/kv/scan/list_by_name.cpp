@@ -1,5 +1,5 @@
 // Lists in the order of the keys' names: each replica knows it, and reads what the page shows only.
-#include "kv/failure.hpp"
+#include "kv/model/failure.hpp"
 #include "kv/scan/list_run.hpp"
 #include "runtime/coroutine.hpp"
 

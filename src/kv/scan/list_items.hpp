@@ -1,7 +1,7 @@
 // From what replicas told to what a client is told.
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/merge_pages.hpp"
 

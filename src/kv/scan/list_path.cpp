@@ -1,11 +1,11 @@
 #include "kv/scan/list_path.hpp"
 
 #include "base/coding.hpp"
-#include "kv/epochs.hpp"
-#include "kv/failure.hpp"
-#include "kv/placed.hpp"
+#include "kv/flow/epochs.hpp"
+#include "kv/model/failure.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/scan/list_run.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

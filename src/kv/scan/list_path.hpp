@@ -1,14 +1,14 @@
 // From a client's list to pages that R replicas agree on.
 #pragma once
 
-#include "kv/batch/batcher.hpp"
 #include "kv/coordinator.hpp"
+#include "kv/flow/turns.hpp"
+#include "kv/model/batcher.hpp"
 #include "kv/scan/arc_reader.hpp"
 #include "kv/scan/list_cursor.hpp"
 #include "kv/scan/list_items.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/name_reader.hpp"
-#include "kv/turns.hpp"
 
 #include <optional>
 #include <string>

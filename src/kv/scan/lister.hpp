@@ -14,8 +14,8 @@ namespace ouro::kv {
 
 constexpr std::size_t list_limit_default = 1000;
 constexpr std::size_t list_limit_max = 10'000;
-/// Where some node does not know the order of its names yet (kv/names.hpp), or too few answer, a
-/// bucket with at most so many keys is listed in their order all the same.
+/// Where some node does not know the order of its names yet (kv/storage/names.hpp), or too few
+/// answer, a bucket with at most so many keys is listed in their order all the same.
 constexpr std::size_t sorted_keys_max = 10'000;
 
 enum class ListOrder : std::uint8_t {

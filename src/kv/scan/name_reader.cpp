@@ -1,9 +1,9 @@
 #include "kv/scan/name_reader.hpp"
 
-#include "kv/failure.hpp"
+#include "kv/model/failure.hpp"
+#include "kv/model/targets.hpp"
 #include "kv/scan/name_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
-#include "kv/targets.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 

@@ -1,7 +1,7 @@
 // The next keys of a bucket, as R replicas of each agree on them.
 #pragma once
 
-#include "kv/part.hpp"
+#include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "kv/scan/coverage.hpp"
 #include "kv/scan/merge_names.hpp"

@@ -1,11 +1,11 @@
 #include "kv/scan/name_scan.hpp"
 
-#include "kv/bucket_places.hpp"
-#include "kv/names.hpp"
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -1,10 +1,10 @@
 #include "kv/scan/name_wire.hpp"
 
 #include "base/coding.hpp"
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
 #include "kv/scan/page_wire.hpp"
-#include "kv/wire.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/wire/wire.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <bit>
 #include <utility>

@@ -3,9 +3,9 @@
 
 #include "base/node_id.hpp"
 #include "base/shared_bytes.hpp"
-#include "kv/dot_set.hpp"
-#include "kv/passed.hpp"
-#include "kv/stamp.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/passed.hpp"
+#include "kv/model/stamp.hpp"
 #include "ring/token.hpp"
 
 #include <cstddef>

@@ -1,11 +1,11 @@
 #include "kv/scan/page_scan.hpp"
 
-#include "kv/bucket_places.hpp"
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/wanted_keys.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/storage/transfer_scan.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -3,7 +3,7 @@
 // Reads of bounded work, for a lane. No state, no coroutines.
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/scan/page.hpp"
 

@@ -1,7 +1,7 @@
 #include "kv/scan/page_source.hpp"
 
-#include "kv/epochs.hpp"
-#include "kv/on_lane.hpp"
+#include "kv/flow/epochs.hpp"
+#include "kv/flow/on_lane.hpp"
 #include "kv/scan/name_scan.hpp"
 #include "kv/scan/name_wire.hpp"
 #include "kv/scan/page_wire.hpp"

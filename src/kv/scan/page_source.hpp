@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/lane.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/governor.hpp"
-#include "kv/patience.hpp"
+#include "kv/flow/governor.hpp"
+#include "kv/flow/patience.hpp"
 #include "kv/scan/name_page.hpp"
 #include "kv/scan/page.hpp"
 #include "kv/scan/page_scan.hpp"

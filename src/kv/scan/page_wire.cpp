@@ -1,8 +1,8 @@
 #include "kv/scan/page_wire.hpp"
 
 #include "base/coding.hpp"
-#include "kv/object.hpp"
-#include "kv/wire_parts.hpp"
+#include "kv/model/object.hpp"
+#include "kv/wire/wire_parts.hpp"
 
 #include <algorithm>
 #include <functional>

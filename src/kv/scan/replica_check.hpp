@@ -1,7 +1,7 @@
 // May this node speak for the arcs that it is asked about?
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 
 #include <cstdint>
 #include <span>

@@ -1,7 +1,7 @@
 // Why can a list not read some arcs?
 #pragma once
 
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 
 #include <cstddef>
 #include <functional>

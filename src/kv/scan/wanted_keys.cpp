@@ -1,7 +1,7 @@
 #include "kv/scan/wanted_keys.hpp"
 
-#include "kv/storage_key.hpp"
-#include "kv/transfer_scan.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/transfer_scan.hpp"
 
 #include <algorithm>
 #include <utility>

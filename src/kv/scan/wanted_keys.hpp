@@ -2,7 +2,7 @@
 #pragma once
 
 #include "engine/db.hpp"
-#include "kv/object.hpp"
+#include "kv/model/object.hpp"
 #include "kv/scan/page.hpp"
 
 #include <string>

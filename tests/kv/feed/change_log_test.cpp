@@ -1,6 +1,6 @@
 #include "kv/feed/change_log.hpp"
 
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"

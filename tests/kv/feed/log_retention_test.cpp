@@ -1,4 +1,4 @@
-#include "kv/feed/log_retention.hpp"
+#include "kv/replica/log_retention.hpp"
 
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,5 +1,5 @@
 // Owners of an arc come to hold the same without any reader, at a cost that follows what differs.
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"

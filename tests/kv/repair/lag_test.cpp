@@ -1,5 +1,5 @@
 // Who was away knows that it may lack something, until what it missed is here.
-#include "kv/repair/lag.hpp"
+#include "kv/replica/lag.hpp"
 #include "tests/support/catch.hpp"
 
 #include <array>

@@ -1,5 +1,5 @@
 // What a node concludes from comparing clocks.
-#include "kv/repair/ledger.hpp"
+#include "kv/replica/ledger.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,7 +1,7 @@
 // What a node that was repaired tells others that were, too.
 #include "kv/repair/refill_door.hpp"
 
-#include "kv/transfer_wire.hpp"
+#include "kv/wire/transfer_wire.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
 

@@ -1,6 +1,6 @@
 // Copies that differ although their clocks agree are found and named, never merged away.
 #include "kv/repair/in_pieces.hpp"
-#include "kv/tables.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 

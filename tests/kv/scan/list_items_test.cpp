@@ -1,6 +1,6 @@
 #include "kv/scan/list_items.hpp"
 
-#include "kv/storage_key.hpp"
+#include "kv/model/storage_key.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 

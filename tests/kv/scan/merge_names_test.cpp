@@ -2,7 +2,7 @@
 
 #include "kv/scan/name_wire.hpp"
 #include "kv/scan/page_wire.hpp"
-#include "kv/wire.hpp"
+#include "kv/wire/wire.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>

@@ -1,10 +1,10 @@
 // The keys of a bucket in the order of their names, as one node has them.
 #include "kv/scan/name_scan.hpp"
 
-#include "kv/bucket_places.hpp"
-#include "kv/names.hpp"
-#include "kv/storage_key.hpp"
-#include "kv/tables.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <string>

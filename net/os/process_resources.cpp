@@ -1,0 +1,60 @@
+#include "net/os/process_resources.hpp"
+
+#include <dirent.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <fstream>
+
+namespace ouro::net {
+namespace {
+
+// Of the program's static data, which is made when it starts.
+const WallTime started =
+    static_cast<WallTime>(std::chrono::duration_cast<std::chrono::microseconds>(
+                              std::chrono::system_clock::now().time_since_epoch())
+                              .count());
+
+double seconds(const timeval& time) {
+  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
+}
+
+std::uint64_t entries_of(const char* directory) {
+  DIR* const listing = ::opendir(directory);
+  if (listing == nullptr) return 0;
+  std::uint64_t count = 0;
+  while (::readdir(listing) != nullptr) ++count;
+  ::closedir(listing);
+  return count > 3 ? count - 3 : 0;  // ".", ".." and the listing's own descriptor
+}
+
+}  // namespace
+
+Resources process_resources(const std::string& directory) {
+  Resources found;
+  found.started = started;
+  std::uint64_t addressed = 0, resident = 0;
+  std::ifstream("/proc/self/statm") >> addressed >> resident;
+  const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  found.addressed = addressed * page;
+  found.resident = resident * page;
+  found.threads = entries_of("/proc/self/task") + 1;  // no descriptor among these
+  found.open_files = entries_of("/proc/self/fd");
+
+  rusage usage{};
+  if (::getrusage(RUSAGE_SELF, &usage) == 0)
+    found.cpu_seconds = seconds(usage.ru_utime) + seconds(usage.ru_stime);
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) == 0) found.open_files_max = files.rlim_cur;
+
+  struct statvfs disk {};
+  if (::statvfs(directory.c_str(), &disk) == 0) {
+    found.disk_free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+    found.disk_total = std::uint64_t{disk.f_blocks} * disk.f_frsize;
+  }
+  return found;
+}
+
+}  // namespace ouro::net

@@ -1,0 +1,182 @@
+#include "api/admin/bucket_json.hpp"
+
+#include "api/data/kv_terms.hpp"
+#include "api/http/json_parts.hpp"
+#include "api/http/json_reader.hpp"
+#include "api/http/text.hpp"
+#include "cluster/state/arc_lists.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using cluster::BucketProperties;
+
+std::string_view name_of(cluster::Durability durability) {
+  switch (durability) {
+    case cluster::Durability::disk:
+      return "disk";
+    case cluster::Durability::os:
+      return "os";
+    case cluster::Durability::memory:
+      break;
+  }
+  return "memory";
+}
+
+/// r and w: a number, or the majority of those that there are.
+Json quorum(unsigned count) { return count == 0 ? Json("quorum") : Json(count); }
+
+void add_properties(Json& object, const BucketProperties& properties) {
+  object["n"] = properties.n;
+  object["r"] = quorum(properties.r);
+  object["w"] = quorum(properties.w);
+  object["pr"] = properties.pr;
+  object["pw"] = properties.pw;
+  object["conflict"] = properties.conflicts == cluster::Conflicts::lww ? "lww" : "siblings";
+  object["durability"] = name_of(properties.durability);
+  object["sloppy"] = properties.sloppy;
+  object["require_context"] = properties.require_context;
+  object["watch"] = properties.watch;
+  object["ttl"] = properties.ttl_seconds;
+  object["siblings_max"] = properties.siblings_max;
+  object["value_max"] = properties.value_max;
+  object["placement"] = properties.placement;
+}
+
+/// Numbers that are too large stay too large, for the cluster to refuse.
+unsigned small(std::uint64_t number) {
+  return static_cast<unsigned>(
+      std::min<std::uint64_t>(number, std::numeric_limits<unsigned>::max()));
+}
+
+void read_count(JsonReader& reader, const char* name, unsigned& count) {
+  if (reader.has(name)) count = small(reader.number(name));
+}
+
+void read_quorum(JsonReader& reader, const char* name, unsigned& count) {
+  if (!reader.has(name)) return;
+  if (reader.is_text(name, "quorum"))
+    count = 0;
+  else
+    count = small(reader.number(name));
+}
+
+void read_flag(JsonReader& reader, const char* name, bool& flag) {
+  if (reader.has(name)) flag = reader.flag(name);
+}
+
+void read_words(JsonReader& reader, BucketProperties& properties) {
+  if (reader.has("conflict")) {
+    const std::string word = reader.text("conflict");
+    if (word != "siblings" && word != "lww") reader.fail("\"conflict\" must be siblings or lww");
+    properties.conflicts = word == "lww" ? cluster::Conflicts::lww : cluster::Conflicts::siblings;
+  }
+  if (reader.has("durability")) {
+    const auto durability = durability_named(reader.text("durability"));
+    if (!durability) reader.fail("\"durability\" must be disk, os or memory");
+    properties.durability = durability.value_or(cluster::Durability::disk);
+  }
+  if (reader.has("placement")) properties.placement = reader.text("placement");
+}
+
+Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties properties) {
+  read_count(reader, "n", properties.n);
+  read_quorum(reader, "r", properties.r);
+  read_quorum(reader, "w", properties.w);
+  read_count(reader, "pr", properties.pr);
+  read_count(reader, "pw", properties.pw);
+  read_flag(reader, "sloppy", properties.sloppy);
+  read_flag(reader, "require_context", properties.require_context);
+  read_flag(reader, "watch", properties.watch);
+  if (reader.has("ttl")) properties.ttl_seconds = reader.number("ttl");
+  read_count(reader, "siblings_max", properties.siblings_max);
+  if (reader.has("value_max")) properties.value_max = reader.number("value_max");
+  read_words(reader, properties);
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return properties;
+}
+
+/// How far a bucket has come on its way to other quorums or replicas; the defaults, without a name.
+/// Nothing if it is at rest.
+void add_change(Json& object, const cluster::State& state, std::string_view name) {
+  if (!state.change || !state.change->bucket || state.change->bucket->name != name) return;
+  const cluster::Change& change = *state.change;
+  const BucketProperties& wanted = change.bucket->properties;
+  const cluster::Progress arcs = cluster::progress(state, cluster::ArcLists(state));
+  object["change"] = {{"n", wanted.n},
+                      {"r", quorum(wanted.r)},
+                      {"w", quorum(wanted.w)},
+                      {"pr", wanted.pr},
+                      {"pw", wanted.pw},
+                      {"since", rfc3339(change.origin.wall_us)},
+                      {"aborting", change.aborting},
+                      {"arcs_done", arcs.after},
+                      {"arcs", arcs.before + arcs.write_both + arcs.read_new + arcs.after}};
+}
+
+/// What whoever configures a bucket should know of it, if there is anything.
+void add_warnings(Json& object, const cluster::State& state, const BucketProperties& properties) {
+  const std::size_t nodes = state.table.seats.size();
+  if (properties.n <= nodes) return;
+  const std::string there = nodes == 1 ? "is 1 node" : "are " + std::to_string(nodes) + " nodes";
+  object["warnings"] =
+      Json::array({"n is " + std::to_string(properties.n) + ", but there " + there +
+                   ": keys have no more replicas than that until others join"});
+}
+
+/// All that is told of a bucket besides its name; of the defaults, without one.
+void add_bucket(Json& object, const cluster::State& state, std::string_view name,
+                const BucketProperties& properties) {
+  add_properties(object, properties);
+  add_warnings(object, state, properties);
+  add_change(object, state, name);
+}
+
+/// Those that are shown and cannot be set: what GET shows may be sent back.
+void skip_told(JsonReader& reader) {
+  for (const char* const told : {"name", "configured", "change", "warnings"}) reader.has(told);
+}
+
+}  // namespace
+
+std::string buckets_json(const cluster::State& state) {
+  Json defaults = Json::object();
+  add_bucket(defaults, state, {}, state.defaults);
+  Json buckets = Json::array();
+  for (const auto& [name, bucket] : state.buckets) {
+    if (bucket.dropped) continue;
+    Json entry{{"name", name}};
+    add_bucket(entry, state, name, bucket.properties);
+    buckets.push_back(std::move(entry));
+  }
+  return dump_json(Json{
+      {"epoch", state.epoch}, {"defaults", std::move(defaults)}, {"buckets", std::move(buckets)}});
+}
+
+std::string bucket_json(const cluster::State& state, std::string_view name) {
+  const auto at = state.buckets.find(name);
+  Json document{{"name", name}, {"configured", at != state.buckets.end() && !at->second.dropped}};
+  add_bucket(document, state, name, cluster::bucket(state, name));
+  return dump_json(document);
+}
+
+Checked<BucketProperties> parse_properties(std::string_view body,
+                                           const BucketProperties& defaults) {
+  JsonReader reader(body.empty() ? "{}" : body);
+  skip_told(reader);
+  return read_properties(reader, defaults);
+}
+
+Checked<BucketProperties> parse_defaults(std::string_view body, const BucketProperties& present) {
+  JsonReader reader(body);
+  JsonReader defaults(reader.object("defaults"));
+  if (auto problem = reader.problem()) return *std::move(problem);
+  skip_told(defaults);
+  return read_properties(defaults, present);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,244 @@
+// The properties of buckets: how many replicas, what a write means, what becomes of conflicts.
+#include "api/admin/bucket_json.hpp"
+#include "api/admin/cluster_problem.hpp"
+#include "api/http/routes.hpp"
+#include "cluster/state/quorum_needs.hpp"
+#include "kv/flow/epochs.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration command_time = 10s;
+constexpr Duration looking_time = 5s;
+
+/// Carries out a command, and waits until this node works by it: who reads the answer may count on
+/// it here.
+Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command) {
+  const Services& with = call.services;
+  const Instant deadline = with.clock.now() + command_time;
+  std::string who = "operator, request " + call.asked.request_id;
+  Task<Result<cluster::Applied>> carried =
+      with.administration.carry_out(std::move(command), std::move(who), deadline);
+  const Result<cluster::Applied> applied = co_await std::move(carried);
+  if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
+  co_return applied;
+}
+
+HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
+  Problem problem = problem_of(error, true);
+  if (error.code == ErrorCode::not_found) problem.code = "unknown_bucket";
+  return problem_response(problem, asked);
+}
+
+bool is_configured(const Services& with, const std::string& name) {
+  const auto state = with.administration.state();
+  const auto at = state->buckets.find(name);
+  return at != state->buckets.end() && !at->second.dropped;
+}
+
+/// Does a DELETE want the keys only? Nothing if it says something else.
+std::optional<bool> keeps_properties(const Query& query) {
+  const auto keep =
+      std::ranges::find_if(query, [](const auto& each) { return each.first == "keep"; });
+  if (keep == query.end()) return false;
+  return keep->second == "properties" ? std::optional(true) : std::nullopt;
+}
+
+/// All keys go at one moment; the bucket works on as it did.
+Task<HttpResponse> truncate_bucket(Call call) {
+  cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  co_return new_response(204, call.asked);
+}
+
+/// The names of the nodes that may have keys and do not answer. Who only asked to join has none.
+std::vector<std::string> silent_nodes(const Services& with) {
+  const auto state = with.administration.state();
+  std::vector<std::string> names;
+  for (const auto& [id, member] : state->members) {
+    const Result<cluster::MemberStatus> status = cluster::status(*state, id);
+    const bool holds = status && *status != cluster::MemberStatus::staged && !member.lost;
+    if (holds && !with.reachable(id)) names.push_back(member.name);
+  }
+  return names;
+}
+
+Error may_have_keys(const std::string& bucket, const std::vector<std::string>& silent) {
+  std::string names;
+  for (const std::string& name : silent) names += (names.empty() ? "" : ", ") + name;
+  return {ErrorCode::busy,
+          "nodes that do not answer (" + names + ") may have keys of " + bucket +
+              " that nobody else knows of, and these would be lost: try again when all answer, or "
+              "declare lost who will not come back (ouro cluster lost NAME)"};
+}
+
+Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
+  return {ErrorCode::busy, "whether " + bucket +
+                               " has keys decides how it changes, and cannot be seen now: " +
+                               failure.detail + ". Try again"};
+}
+
+/// Whether the bucket has keys. Error busy if that cannot be found out: because somebody who is
+/// there does not tell, or because `unseen` nodes are silent, which may have some among themselves.
+Task<Result<cluster::BucketContent>> content_of(const Services& with, std::string bucket,
+                                                std::size_t unseen) {
+  kv::List list;
+  list.r = cluster::bucket(*with.administration.state(), bucket).n;
+  list.bucket = bucket;
+  list.limit = 1;
+  list.order = kv::ListOrder::token;
+  // All replicas that are there, and whoever may stand in for them: the only copy may be a hint.
+  list.partial = list.kept = true;
+  list.deadline = with.clock.now() + looking_time;
+  std::vector<std::string> silent = silent_nodes(with);
+  while (true) {
+    const kv::Outcome<kv::Listing> page = co_await with.lister.list(list);
+    if (!page) co_return cannot_look(bucket, page.error());
+    if (!page->items.empty()) co_return cluster::BucketContent::some;
+    if (!page->more) break;
+    list.cursor = page->cursor;
+  }
+  // Who came back meanwhile may have been asked for nothing, and who went for a part.
+  for (std::string& name : silent_nodes(with))
+    if (std::ranges::find(silent, name) == silent.end()) silent.push_back(std::move(name));
+  if (silent.size() >= unseen) co_return may_have_keys(bucket, silent);
+  if (!silent.empty()) co_return cluster::BucketContent::unseen;
+  co_return cluster::BucketContent::nothing;
+}
+
+/// Does it matter for the new properties whether there are keys?
+bool asks_for_keys(const cluster::BucketProperties& a, const cluster::BucketProperties& b) {
+  const auto quorums = [](const cluster::BucketProperties& of) {
+    return std::tuple(of.n, of.r, of.w, of.pr, of.pw);
+  };
+  return a.placement != b.placement || quorums(a) != quorums(b);
+}
+
+bool same_place(const cluster::BucketProperties& a, const cluster::BucketProperties& b) {
+  return a.n == b.n && a.placement == b.placement;
+}
+
+/// How many silent nodes may have keys of a bucket that matter, and that nobody else knows of? As
+/// many as acknowledge a write usually; but one can acknowledge a write that asks for one replica
+/// only, and would lose it with the bucket's place. A bucket that nobody has configured must not
+/// wait for that one, for nodes are down at all times: its keys follow (kv/repair/former_keys.hpp).
+std::size_t unseen_from(const Services& with, const cluster::SetBucket& set,
+                        const cluster::BucketProperties& present) {
+  const bool may_lose = !same_place(present, set.properties) && is_configured(with, set.name);
+  return may_lose ? 1 : cluster::votes(present.w, present.n);
+}
+
+/// Lets the writes go on that wait since `hold`.
+Task<void> release(const Call& call, Epoch hold) {
+  cluster::CommandBody command = cluster::HoldBucket{call.name.bucket, hold};
+  // The leader does it a little later otherwise.
+  static_cast<void>(co_await carry_out(call, std::move(command)));
+}
+
+/// Finds out what the cluster must know to configure the bucket. One that seems to have no keys is
+/// looked at again while writes to it wait, if it would begin anew: what came in between would be
+/// lost. Error: that cannot be found out, or one of the cluster; nothing waits then.
+Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
+  const Services& with = call.services;
+  const cluster::BucketProperties present = cluster::bucket(*with.administration.state(), set.name);
+  if (!asks_for_keys(present, set.properties)) co_return Status();
+  const std::size_t unseen = unseen_from(with, set, present);
+  Result<cluster::BucketContent> content = co_await content_of(with, set.name, unseen);
+  const bool stays = same_place(present, set.properties);
+  // Nothing can be lost then: other quorums only come later where there are keys.
+  if (!content && stays) content = cluster::BucketContent::some;
+  if (!content) co_return content.error();
+  set.content = *content;
+  // What silent nodes have stays where it is.
+  if (stays && set.content == cluster::BucketContent::unseen)
+    set.content = cluster::BucketContent::nothing;
+  if (stays || set.content == cluster::BucketContent::some) co_return Status();
+  cluster::CommandBody hold = cluster::HoldBucket{set.name};
+  const Result<cluster::Applied> held = co_await carry_out(call, std::move(hold));
+  if (!held) co_return held.error();
+  set.hold = held->epoch;
+  content = co_await content_of(with, set.name, unseen);
+  if (content) {
+    set.content = *content;
+    co_return Status();
+  }
+  co_await release(call, set.hold);
+  co_return content.error();
+}
+
+}  // namespace
+
+HttpResponse get_buckets(const Call& call) {
+  return json_response(call.asked, buckets_json(*call.services.administration.state()));
+}
+
+HttpResponse get_bucket(const Call& call) {
+  const auto state = call.services.administration.state();
+  return json_response(call.asked, bucket_json(*state, call.name.bucket));
+}
+
+Task<HttpResponse> put_defaults(Call call) {
+  const auto state = call.services.administration.state();
+  Checked<cluster::BucketProperties> wanted =
+      parse_defaults(call.request.body.view(), state->defaults);
+  if (!wanted) co_return problem_response(wanted.error(), call.asked);
+  cluster::CommandBody command = cluster::SetDefaults{*std::move(wanted)};
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  co_return get_buckets(call);
+}
+
+Task<HttpResponse> put_bucket(Call call) {
+  const Services& with = call.services;
+  Checked<cluster::BucketProperties> wanted =
+      parse_properties(call.request.body.view(), with.administration.state()->defaults);
+  if (!wanted) co_return problem_response(wanted.error(), call.asked);
+  const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
+  cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
+  const Status looked = co_await look_into(call, set);
+  if (!looked) co_return problem_with_bucket(looked.error(), call.asked);
+  const Epoch hold = set.hold;
+  cluster::CommandBody command = std::move(set);
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (hold != 0 && !(applied && applied->changed)) co_await release(call, hold);
+  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  const auto state = with.administration.state();
+  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), status);
+}
+
+Task<HttpResponse> delete_bucket(Call call) {
+  const std::optional<bool> keeps = keeps_properties(call.query);
+  if (!keeps)
+    co_return problem_response(Problem(400, "bad_parameter", "keep can only be \"properties\""),
+                               call.asked);
+  if (*keeps) co_return co_await truncate_bucket(std::move(call));
+  if (!is_configured(call.services, call.name.bucket)) {
+    // It goes by the defaults, and is there for as long as it has keys.
+    const Result<cluster::BucketContent> content =
+        co_await content_of(call.services, call.name.bucket, 1);
+    if (!content || *content == cluster::BucketContent::some)
+      co_return co_await truncate_bucket(std::move(call));
+    const Error unknown{ErrorCode::not_found,
+                        "there is no bucket " + call.name.bucket +
+                            ": it has neither keys nor properties, so there is nothing to drop"};
+    co_return problem_with_bucket(unknown, call.asked);
+  }
+  cluster::CommandBody command = cluster::DropBucket{call.name.bucket};
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  co_return new_response(204, call.asked);
+}
+
+}  // namespace ouro::api

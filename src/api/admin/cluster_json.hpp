@@ -1,0 +1,53 @@
+// What do the documents about the cluster and its changes look like?
+//
+// Pure: what a node knows in, JSON out. Nodes are named as people name them.
+#pragma once
+
+#include "api/http/json.hpp"
+#include "cluster/administration.hpp"
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// What one node knows of the cluster at one moment.
+struct ClusterLook {
+  std::shared_ptr<const cluster::State> state;
+  std::shared_ptr<const cluster::LivenessView> liveness;
+  raft::GroupStatus group;
+  NodeId self{};
+  Instant now;
+  WallTime wall = 0;  ///< The same moment.
+};
+
+/// Members, the metadata group, what is staged, the running change and the newest of the audit.
+std::string cluster_json(const ClusterLook& look, const Reachable& reachable);
+
+/// What committing would do. Bytes and seconds that nobody knows are null.
+std::string plan_json(const cluster::State& state, const cluster::TopologyPlan& plan);
+
+/// What comes to this node, what the running change has still to copy, and its arcs that are under
+/// way anywhere.
+std::string transfers_json(const ClusterLook& look,
+                           const std::vector<cluster::IncomingArc>& incoming,
+                           const cluster::Outstanding& left);
+
+/// The document "incoming": what comes to a node, for whoever asks about all nodes.
+std::string incoming_json(const cluster::State& state,
+                          const std::vector<cluster::IncomingArc>& incoming);
+
+/// What keys with each N could still do while `down` are.
+std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down);
+
+/// What doubling the arcs would do: {"arcs","arcs_after","nodes"}
+std::string doubling_json(const cluster::State& state, std::uint32_t arcs_after);
+
+/// {"epoch","changed","what"}
+std::string applied_json(const cluster::Applied& applied);
+
+}  // namespace ouro::api

@@ -1,0 +1,150 @@
+// The cluster, and what an operator does to it.
+#include "api/admin/cluster_json.hpp"
+#include "api/admin/cluster_problem.hpp"
+#include "api/admin/cluster_request_json.hpp"
+#include "api/http/routes.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/planning/what_if.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration command_time = 10s;
+/// A large ring's plan takes seconds.
+constexpr Duration plan_time = 60s;
+/// Sizes that are told later are left out.
+constexpr Duration measuring_time = 1s;
+
+std::string who(const Asked& asked) { return "operator, request " + asked.request_id; }
+
+HttpResponse answer_of(const Result<cluster::Applied>& applied, const Asked& asked) {
+  if (!applied) return problem_response(problem_of(applied.error(), true), asked);
+  return json_response(asked, applied_json(*applied));
+}
+
+ClusterLook look_at(const Services& with) {
+  ClusterLook look;
+  look.state = with.administration.state();
+  look.liveness = with.administration.liveness();
+  look.self = with.self;
+  look.now = with.clock.now();
+  look.wall = with.clock.wall();
+  return look;
+}
+
+Task<HttpResponse> carry_out(Checked<cluster::CommandBody> command, Call call) {
+  if (!command) co_return problem_response(command.error(), call.asked);
+  const Services& with = call.services;
+  const Result<cluster::Applied> applied = co_await with.administration.carry_out(
+      *std::move(command), who(call.asked), with.clock.now() + command_time);
+  co_return answer_of(applied, call.asked);
+}
+
+/// A node that answers is not lost, but would end for good.
+std::optional<Problem> check_lost(const Services& with, const cluster::State& state,
+                                  const cluster::CommandBody& command) {
+  const auto* const lost = std::get_if<cluster::ForgetLost>(&command);
+  if (lost == nullptr) return std::nullopt;
+  for (const NodeId node : lost->nodes)
+    if (state.members.contains(node) && with.reachable(node))
+      return Problem(409, "node_alive",
+                     cluster::title(state, node) +
+                         " answers, so it is not lost: let it leave (ouro cluster leave). If it "
+                         "must never come back, stop it first");
+  return std::nullopt;
+}
+
+/// Refused for the same reasons.
+Task<HttpResponse> try_doubling(cluster::DoubleArcs command, Call call) {
+  cluster::State state = *call.services.administration.state();
+  const std::string before = doubling_json(state, command.arcs);
+  const Result<cluster::Applied> applied = cluster::apply(state, {command, {}});
+  if (!applied) co_return problem_response(problem_of(applied.error(), false), call.asked);
+  co_return json_response(call.asked, before);
+}
+
+}  // namespace
+
+Task<HttpResponse> get_cluster(Call call) {
+  const Services& with = call.services;
+  const raft::GroupStatus group = co_await with.administration.group();
+  ClusterLook look = look_at(with);
+  look.group = group;
+  const auto reachable = [&with](NodeId node) { return with.reachable(node); };
+  co_return json_response(call.asked, cluster_json(look, reachable));
+}
+
+Task<HttpResponse> get_transfers(Call call) {
+  const Services& with = call.services;
+  const std::vector<cluster::IncomingArc> incoming = co_await with.administration.incoming();
+  const cluster::Outstanding left =
+      co_await with.administration.outstanding(with.clock.now() + measuring_time);
+  co_return json_response(call.asked, transfers_json(look_at(with), incoming, left));
+}
+
+Task<HttpResponse> plan_change(Call call) {
+  const Services& with = call.services;
+  const Result<cluster::TopologyPlan> plan =
+      co_await with.administration.plan(with.clock.now() + plan_time);
+  if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
+  co_return json_response(call.asked, plan_json(*with.administration.state(), *plan));
+}
+
+Task<HttpResponse> commit_plan(Call call) {
+  const Checked<std::uint64_t> hash = parse_commit(call.request.body.view());
+  if (!hash) co_return problem_response(hash.error(), call.asked);
+  const Services& with = call.services;
+  const Result<cluster::Applied> applied =
+      co_await with.administration.commit(*hash, who(call.asked), with.clock.now() + plan_time);
+  co_return answer_of(applied, call.asked);
+}
+
+Task<HttpResponse> stage_change(Call call) {
+  const auto state = call.services.administration.state();
+  Checked<cluster::CommandBody> command = parse_stage(call.request.body.view(), *state);
+  if (command)
+    if (auto alive = check_lost(call.services, *state, *command)) command = *std::move(alive);
+  return carry_out(std::move(command), std::move(call));
+}
+
+Task<HttpResponse> abort_change(Call call) {
+  const auto state = call.services.administration.state();
+  Checked<cluster::CommandBody> command = parse_abort(call.request.body.view(), *state);
+  return carry_out(std::move(command), std::move(call));
+}
+
+Task<HttpResponse> double_arcs(Call call) {
+  const auto state = call.services.administration.state();
+  const Checked<Doubling> doubling = parse_doubling(call.request.body.view(), *state);
+  if (!doubling) return carry_out(doubling.error(), std::move(call));
+  if (doubling->dry_run) return try_doubling(doubling->command, std::move(call));
+  return carry_out(cluster::CommandBody(doubling->command), std::move(call));
+}
+
+Task<HttpResponse> ask_what_if(Call call) {
+  const Services& with = call.services;
+  const ClusterLook look = look_at(with);
+  const Checked<WhatIf> question = parse_what_if(call.request.body.view(), *look.state);
+  if (!question) co_return problem_response(question.error(), call.asked);
+  if (!question->down.empty())
+    co_return json_response(call.asked, outage_json(look, question->down));
+  Result<cluster::State> imagined = imagine(*look.state, question->join, question->leave);
+  if (!imagined) co_return problem_response(problem_of(imagined.error(), false), call.asked);
+  const auto state = std::make_shared<const cluster::State>(*std::move(imagined));
+  const Result<cluster::TopologyPlan> plan =
+      co_await with.administration.plan_for(state, with.clock.now() + plan_time);
+  if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
+  co_return json_response(call.asked, plan_json(*state, *plan));
+}
+
+}  // namespace ouro::api

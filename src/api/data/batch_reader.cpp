@@ -1,0 +1,315 @@
+// From the text of a batch to its operations.
+//
+// Mostly an operation has a few strings, and one of them is long. Batches of such are read here
+// directly; for all others, and to say what is wrong, there is a parser, of which the pieces are
+// taken as it meets them.
+#include "api/data/batch_json.hpp"
+#include "api/http/json_parts.hpp"
+#include "api/http/json_text.hpp"
+#include "api/http/text.hpp"
+#include "base/base64.hpp"
+#include "kv/model/batcher.hpp"
+#include "runtime/url.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// Members that stand for header fields.
+struct Field {
+  std::string_view member;
+  std::string_view field;
+};
+constexpr std::array header_fields{Field{"content_type", "Content-Type"},
+                                   Field{"context", "Ouro-Context"}, Field{"ttl", "Ouro-TTL"},
+                                   Field{"idempotency_key", "Idempotency-Key"}};
+
+/// What the members of one operation say.
+class ItemReader {
+ public:
+  void fail(std::string detail) {
+    if (!item_.problem) item_.problem = Problem(400, "bad_operation", std::move(detail));
+  }
+
+  void read_text(std::string_view name, std::string text) {
+    if (name == "op") {
+      read_method(text);
+    } else if (name == "bucket") {
+      item_.name.bucket = std::move(text);
+    } else if (name == "key") {
+      item_.name.key = std::move(text);
+    } else if (name == "value") {
+      item_.value = SharedBytes(std::move(text));
+    } else if (name == "key_base64") {
+      item_.name.key = decoded(name, text);
+    } else if (name == "value_base64") {
+      item_.value = SharedBytes(decoded(name, text));
+    } else {
+      read_other(name, std::move(text));
+    }
+  }
+  void read_meta(const std::string& name, std::string text) {
+    item_.fields.emplace_back("Ouro-Meta-" + name, std::move(text));
+  }
+  void read_value(SharedBytes value) { item_.value = std::move(value); }
+
+  BatchItem take() {
+    if (!named_) fail("an operation is an object with \"op\", \"bucket\" and \"key\"");
+    named_ = false;
+    return std::exchange(item_, {});
+  }
+
+ private:
+  void read_other(std::string_view name, std::string text) {
+    const auto field = std::ranges::find(header_fields, name, &Field::member);
+    if (field != header_fields.end())
+      item_.fields.emplace_back(field->field, std::move(text));
+    else
+      item_.query += (item_.query.empty() ? "?" : "&") + percent_encode(name, false) + "=" +
+                     percent_encode(text, false);
+  }
+
+  void read_method(const std::string& name) {
+    named_ = true;
+    if (name == "put") {
+      item_.method = HttpMethod::put;
+    } else if (name == "delete") {
+      item_.method = HttpMethod::del;
+    } else if (name != "get") {
+      fail("op is \"" + name + "\" and must be put, get or delete");
+    }
+  }
+
+  std::string decoded(std::string_view name, const std::string& text) {
+    Result<std::string> bytes = decode_base64(text, Base64::standard);
+    if (bytes) return std::move(*bytes);
+    fail("\"" + std::string(name) + "\" is no base64: " + bytes.error().message);
+    return {};
+  }
+
+  BatchItem item_;
+  bool named_ = false;  // has it an "op"?
+};
+
+/// Reads {"ops":[{"name":"text"|number, ...}, ...]}, and nothing else.
+class PlainBatch {
+ public:
+  explicit PlainBatch(const SharedBytes& body) : body_(body), rest_(body.view()) {}
+
+  /// Nothing if it is not of that form: then the parser will see to it.
+  std::optional<std::vector<BatchItem>> read() {
+    if (!is_utf8(rest_) || !eat('{')) return std::nullopt;
+    const std::optional<std::string_view> ops = plain_string();
+    if (ops != "ops" || !eat(':') || !eat('[') || !operations() || !eat(']') || !eat('}'))
+      return std::nullopt;
+    skip_space();
+    if (!rest_.empty()) return std::nullopt;
+    return std::move(items_);
+  }
+
+ private:
+  void skip_space() {
+    while (!rest_.empty() && (rest_.front() == ' ' || rest_.front() == '\n' ||
+                              rest_.front() == '\r' || rest_.front() == '\t'))
+      rest_.remove_prefix(1);
+  }
+  bool eat(char c) {
+    skip_space();
+    if (!rest_.starts_with(c)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+
+  bool operations() {
+    do {
+      if (!operation() || items_.size() == kv::batch_operations_max) return false;
+      items_.push_back(reader_.take());
+    } while (eat(','));
+    return true;
+  }
+  bool operation() {
+    if (!eat('{')) return false;
+    do {
+      const std::optional<std::string_view> name = plain_string();
+      if (!name || !eat(':') || !value(*name)) return false;
+    } while (eat(','));
+    return eat('}');
+  }
+  bool value(std::string_view name) {
+    skip_space();
+    if (!rest_.starts_with('"')) return number(name);
+    if (const std::optional<std::string_view> text = plain_string()) {
+      if (name == "value")
+        reader_.read_value(
+            body_.part(static_cast<std::size_t>(text->data() - body_.view().data()), text->size()));
+      else
+        reader_.read_text(name, std::string(*text));
+      return true;
+    }
+    std::optional<std::string> text = escaped_string();
+    if (!text) return false;
+    reader_.read_text(name, std::move(*text));
+    return true;
+  }
+
+  bool number(std::string_view name) {
+    const std::size_t size = std::min(rest_.find_first_not_of("0123456789"), rest_.size());
+    const std::string_view after = rest_.substr(size);
+    const bool whole = size > 0 && size < 19 && (size == 1 || rest_.front() != '0') &&
+                       (after.starts_with(',') || after.starts_with('}'));
+    if (whole) reader_.read_text(name, std::string(rest_.substr(0, size)));
+    if (whole) rest_ = after;
+    return whole;
+  }
+
+  /// One without escapes. Where there are any it takes nothing.
+  std::optional<std::string_view> plain_string() {
+    skip_space();
+    if (!rest_.starts_with('"')) return std::nullopt;
+    const std::string_view text = rest_.substr(1);
+    const std::size_t size = plain_run(text);
+    if (size == text.size() || text[size] != '"') return std::nullopt;
+    rest_ = text.substr(size + 1);
+    return text.substr(0, size);
+  }
+  /// One with escapes of one letter.
+  std::optional<std::string> escaped_string() {
+    constexpr std::string_view letters = "\"\\/bfnrt", meant = "\"\\/\b\f\n\r\t";
+    std::string text;
+    for (std::string_view left = rest_.substr(1);;) {
+      const std::size_t size = plain_run(left);
+      text += left.substr(0, size);
+      left.remove_prefix(size);
+      if (left.starts_with('"')) {
+        rest_ = left.substr(1);
+        return text;
+      }
+      const std::size_t letter = left.size() < 2 ? letters.npos : letters.find(left[1]);
+      if (!left.starts_with('\\') || letter == letters.npos) return std::nullopt;
+      text += meant[letter];
+      left.remove_prefix(2);
+    }
+  }
+
+  const SharedBytes& body_;
+  std::string_view rest_;
+  ItemReader reader_;
+  std::vector<BatchItem> items_;
+};
+
+/// Hears what the parser meets, and knows where it stands.
+class BatchReader final : public nlohmann::json_sax<Json> {
+ public:
+  bool found() const { return found_; }
+  bool too_many() const { return items_.size() > kv::batch_operations_max; }
+  std::vector<BatchItem> take() { return std::move(items_); }
+
+  bool null() override { return at_ == At::item || other(); }
+  bool boolean(bool) override { return other(); }
+  bool number_integer(number_integer_t) override { return other(); }
+  bool number_float(number_float_t, const string_t&) override { return other(); }
+  bool binary(binary_t&) override { return other(); }
+  bool number_unsigned(number_unsigned_t number) override {
+    if (at_ == At::item) reader_.read_text(name_, std::to_string(number));
+    return at_ == At::item || other();
+  }
+  bool string(string_t& text) override {
+    if (at_ == At::item) reader_.read_text(name_, std::move(text));
+    if (at_ == At::meta) reader_.read_meta(meta_name_, std::move(text));
+    return at_ == At::item || at_ == At::meta || other();
+  }
+
+  bool key(string_t& name) override {
+    (at_ == At::meta ? meta_name_ : name_) = std::move(name);
+    return true;
+  }
+  bool start_object(std::size_t) override {
+    if (at_ == At::nowhere) return go(At::document);
+    if (at_ == At::operations) return go(At::item);
+    if (at_ == At::item && name_ == "meta") return go(At::meta);
+    return skip();
+  }
+  bool end_object() override {
+    if (at_ == At::item) return end_item();
+    return back();
+  }
+  bool start_array(std::size_t) override {
+    if (at_ == At::document && name_ == "ops" && !found_) {
+      found_ = true;
+      return go(At::operations);
+    }
+    return skip();
+  }
+  bool end_array() override { return back(); }
+  bool parse_error(std::size_t, const std::string&, const nlohmann::detail::exception&) override {
+    return false;
+  }
+
+ private:
+  enum class At : std::uint8_t {
+    nowhere,
+    document,
+    operations,
+    item,
+    meta,
+    skipped,  ///< In something that says nothing here.
+  };
+
+  bool go(At where) {
+    way_.push_back(std::exchange(at_, where));
+    return true;
+  }
+  bool back() {
+    at_ = way_.back();
+    way_.pop_back();
+    return true;
+  }
+  bool end_item() {
+    items_.push_back(reader_.take());
+    back();
+    return !too_many();
+  }
+  bool skip() { return other() && go(At::skipped); }
+
+  /// Something that has no meaning where it stands.
+  bool other() {
+    if (at_ == At::item) reader_.fail("\"" + name_ + "\" must be a string or a whole number");
+    if (at_ == At::operations) items_.push_back(reader_.take());
+    return at_ != At::nowhere && !too_many();
+  }
+
+  ItemReader reader_;
+  std::vector<BatchItem> items_;
+  At at_ = At::nowhere;
+  std::vector<At> way_;
+  std::string name_, meta_name_;
+  bool found_ = false;
+};
+
+}  // namespace
+
+std::string target_of(const BatchItem& item) {
+  return "/v1/kv/" + percent_encode(item.name.bucket, false) + "/" +
+         percent_encode(item.name.key, true) + item.query;
+}
+
+Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body) {
+  if (auto items = PlainBatch(body).read()) return *std::move(items);
+  BatchReader reader;
+  const bool whole = Json::sax_parse(body.view(), &reader);
+  if (reader.too_many())
+    return Problem(413, "batch_too_large",
+                   "a batch has at most " + std::to_string(kv::batch_operations_max) +
+                       " operations: send several");
+  if (!whole || !reader.found())
+    return Problem(400, "bad_body",
+                   "the body must be {\"ops\":[{\"op\":\"get\",\"bucket\":...,\"key\":...}, ...]}");
+  return reader.take();
+}
+
+}  // namespace ouro::api

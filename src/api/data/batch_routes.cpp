@@ -1,0 +1,171 @@
+// Many operations in one request. Each takes the route of the request that it stands for, so it is
+// read, refused and answered exactly as if it had been sent alone. Writes of different keys share
+// the way to the disks.
+#include "api/data/batch_json.hpp"
+#include "api/data/kv_operation.hpp"
+#include "api/data/kv_terms.hpp"
+#include "api/http/router.hpp"
+#include "api/http/routes.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace {
+
+Problem too_large() {
+  return Problem(413, "batch_too_large",
+                 "the values of a batch have at most " + std::to_string(kv::batch_size_max) +
+                     " bytes together: send several");
+}
+
+Problem answers_too_large() {
+  Problem problem(
+      503, "batch_full",
+      "the answers of this batch have " + std::to_string(batch_answers_max) +
+          " bytes by now, and this one was left out: get it by itself, or in another batch");
+  problem.retryable = true;
+  return problem;
+}
+
+/// A batch that is carried out one by one, and how much it has to answer.
+struct Batch {
+  const Call& call;
+  std::size_t answered = 0;  // bytes
+  bool full = false;
+
+  /// Keeps an answer, or says in its place that there are enough.
+  HttpResponse keep(HttpResponse response, const Asked& asked) {
+    const std::size_t size = response.body.size();
+    full = full || (answered > 0 && answered + size > batch_answers_max);
+    if (full) return problem_response(answers_too_large(), asked);
+    answered += size;
+    return response;
+  }
+};
+
+HttpRequest request_of(const Call& batch, const BatchItem& item) {
+  HttpRequest request;
+  request.head.method = item.method;
+  for (const auto& [name, value] : item.fields) request.head.fields.emplace_back(name, value);
+  request.body = item.value;
+  request.received = batch.request.received;
+  return request;
+}
+
+Asked asked_of(const Call& batch, const BatchItem& item) {
+  return {item.method, batch.asked.request_id, batch.asked.trace};
+}
+
+Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response) {
+  const Call& whole = batch.call;
+  const Asked asked = asked_of(whole, item);
+  HttpRequest request = request_of(whole, item);
+  const bool gets = item.method == HttpMethod::get;
+  const std::string target = target_of(item);
+  request.head.target = target;
+  const Checked<Match> match = find_route(item.method, target);
+  std::optional<Problem> problem = item.problem;
+  if (!problem && !match) problem = match.error();
+  if (!problem && gets && batch.full) problem = answers_too_large();
+  if (!problem) {
+    Checked<Named> named = read_target(*match, target);
+    if (named) {
+      Call call{
+          whole.services,  request,     std::move(named->name), std::move(named->query), asked,
+          whole.unpacking, whole.unsent};
+      response = co_await match->route->action.waiting(std::move(call));
+      if (gets) response = batch.keep(std::move(response), asked);
+      co_return;
+    }
+    problem = named.error();
+  }
+  response = problem_response(*problem, asked);
+}
+
+/// An operation, and the place for its answer.
+struct Place {
+  const BatchItem* item;
+  HttpResponse* response;
+};
+/// By bucket and key, so that those of one key are carried out one after the other.
+using Keys = std::map<std::pair<std::string_view, std::string_view>, std::vector<Place>>;
+
+Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
+  for (const Place& place : places) co_await carry_out(batch, *place.item, *place.response);
+}
+
+/// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
+/// or is wrong: carry_out() tells that. (Of a name that is wrong kv::Together carries out nothing.)
+std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
+  if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
+  HttpRequest request = request_of(batch, item);
+  Checked<KvOrder> order = read_order(request, item.name, {}, *batch.services.metadata.view());
+  if (!order) return std::nullopt;
+  if (auto* const put = std::get_if<kv::Put>(&order->operation)) return std::move(*put);
+  return std::get<kv::Remove>(std::move(order->operation));
+}
+
+/// Carries out what can go together, and takes it out of `keys`.
+Task<void> write_together(const Call& batch, Keys& keys) {
+  std::vector<kv::Write> writes;
+  std::vector<Keys::iterator> places;
+  for (auto at = keys.begin(); at != keys.end(); ++at) {
+    if (at->second.size() > 1) continue;
+    std::optional<kv::Write> write = plain_write(batch, *at->second.front().item);
+    if (!write) continue;
+    writes.push_back(std::move(*write));
+    places.push_back(at);
+  }
+  if (writes.size() < 2) co_return;
+  const Instant deadline = batch.request.received + KvTerms().timeout;
+  const kv::ManyWritten outcomes = co_await batch.services.together->write_together(
+      std::move(writes), deadline, batch.asked.trace);
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    if (!outcomes[i]) continue;
+    const Place& place = places[i]->second.front();
+    *place.response = response_of(*outcomes[i], asked_of(batch, *place.item));
+    keys.erase(places[i]);
+  }
+}
+
+/// None of them was begun. (Others were carried out, which the client must hear.)
+void refuse(const Call& batch, const Keys& keys, const Problem& problem) {
+  for (const auto& [name, places] : keys)
+    for (const Place& place : places)
+      *place.response = problem_response(problem, asked_of(batch, *place.item));
+}
+
+}  // namespace
+
+Task<HttpResponse> run_batch(Call call) {
+  const Checked<std::vector<BatchItem>> items = read_batch(call.request.body);
+  if (!items) co_return problem_response(items.error(), call.asked);
+  std::size_t size = 0;
+  for (const BatchItem& item : *items) size += item.value.size();
+  if (size > kv::batch_size_max) co_return problem_response(too_large(), call.asked);
+
+  std::vector<HttpResponse> responses(items->size());
+  Keys keys;
+  for (std::size_t i = 0; i < items->size(); ++i)
+    keys[{(*items)[i].name.bucket, (*items)[i].name.key}].push_back({&(*items)[i], &responses[i]});
+  const std::size_t count = keys.size();
+  if (call.services.together != nullptr) co_await write_together(call, keys);
+  Batch batch{call};
+  std::vector<Task<void>> operations;
+  for (const auto& [name, places] : keys) operations.push_back(carry_out_in_order(batch, places));
+  const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(operations));
+  if (!done && keys.size() == count)
+    co_return problem_response(problem_of(done.error()), call.asked);
+  if (!done) refuse(call, keys, problem_of(done.error()));
+  HttpResponse response = json_response(call.asked, results_json(responses));
+  response.body =
+      call.unsent.count(std::move(response.body));  // some of it may have changed things
+  co_return response;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,159 @@
+#include "api/data/kv_fields.hpp"
+
+#include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
+#include "kv/model/object.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace ouro::api {
+namespace {
+
+constexpr std::string_view meta_prefix = "Ouro-Meta-";
+
+struct Known {
+  std::string_view name;
+  std::string_view KvFields::*view;
+};
+constexpr std::array known{
+    Known{"Accept", &KvFields::accept},
+    Known{"Content-Type", &KvFields::content_type},
+    Known{"Ouro-Context", &KvFields::context},
+    Known{"If-None-Match", &KvFields::if_none_match},
+    Known{"If-Match", &KvFields::if_match},
+    Known{"If-Modified-Since", &KvFields::if_modified_since},
+    Known{"If-Unmodified-Since", &KvFields::if_unmodified_since},
+    Known{"If-Range", &KvFields::if_range},
+    Known{"Range", &KvFields::range},
+    Known{"Content-Encoding", &KvFields::content_encoding},
+    Known{"Repr-Digest", &KvFields::repr_digest},
+    Known{"Content-Digest", &KvFields::content_digest},
+    Known{"Want-Repr-Digest", &KvFields::want_repr_digest},
+    Known{"Idempotency-Key", &KvFields::idempotency_key},
+    Known{"Ouro-TTL", &KvFields::ttl},
+    Known{"Prefer", &KvFields::prefer},
+};
+
+/// What has no place in KvFields because a write cannot obey it.
+std::optional<Problem> problem_with_write(std::string_view name) {
+  for (const std::string_view condition : {"If-Match", "If-None-Match", "If-Unmodified-Since"})
+    if (same_ignoring_case(name, condition))
+      return Problem(400, "cas_needs_strong",
+                     std::string(condition) +
+                         " cannot be promised by this bucket, whose writes may be concurrent: send "
+                         "the Ouro-Context of your last read instead");
+  for (const std::string_view field : {"Ouro-Fence", "Ouro-Expires", "Content-Range"})
+    if (same_ignoring_case(name, field))
+      return Problem(400, "unsupported_field",
+                     std::string(field) + " is not supported: send the request without it");
+  return std::nullopt;
+}
+
+Problem repeated(std::string_view name) {
+  if (name == "Ouro-Context")
+    return Problem(400, "bad_context", "Ouro-Context is given twice: send the latest only");
+  if (name == "Content-Type")
+    return Problem(400, "bad_content_type", "a value has one Content-Type, not two");
+  return Problem(400, "repeated_field", std::string(name) + " is given twice");
+}
+
+/// Puts a field where it belongs. True: it was one of the known.
+Checked<bool> keep(KvFields& fields, std::string_view name, std::string_view value) {
+  const auto found = std::ranges::find_if(
+      known, [name](const Known& each) { return same_ignoring_case(each.name, name); });
+  if (found == known.end()) return false;
+  std::string_view& view = fields.*(found->view);
+  // These two are lists, which may come in parts; one part is enough to answer well.
+  const bool is_list = found->name == "Accept" || found->name == "Prefer";
+  if (view.data() != nullptr && !is_list) return repeated(found->name);
+  if (view.data() == nullptr) view = value;
+  return true;
+}
+
+std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::string_view value) {
+  std::string key(name.substr(meta_prefix.size()));
+  std::ranges::transform(key, key.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
+  });
+  if (key.empty())
+    return Problem(400, "bad_meta", "Ouro-Meta- wants a name behind it, such as Ouro-Meta-Author");
+  add_meta(fields.meta, key, value);
+  return std::nullopt;
+}
+
+/// Its draft wants the key quoted, and many clients do not.
+std::string_view unquoted(std::string_view text) {
+  const bool quoted = text.size() >= 2 && text.front() == '"' && text.back() == '"';
+  return quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+std::optional<Problem> problem_with_sizes(const KvFields& fields) {
+  if (fields.content_type.size() > kv::content_type_size_max)
+    return Problem(400, "bad_content_type",
+                   "a Content-Type of at most " + std::to_string(kv::content_type_size_max) +
+                       " bytes can be kept with a value");
+  const std::string_view key = fields.idempotency_key;
+  if (key.data() != nullptr && (key.empty() || key.size() > kv::idempotency_key_size_max))
+    return Problem(
+        400, "bad_idempotency_key",
+        "an Idempotency-Key has 1 to " + std::to_string(kv::idempotency_key_size_max) + " bytes");
+  return std::nullopt;
+}
+
+}  // namespace
+
+Checked<KvFields> read_fields(const HttpHead& head) {
+  const bool writes = head.method != HttpMethod::get && head.method != HttpMethod::head;
+  KvFields fields;
+  for (const auto& [name, value] : head.fields) {
+    std::optional<Problem> problem;
+    if (writes) problem = problem_with_write(name);
+    if (problem) return *std::move(problem);
+    const Checked<bool> kept = keep(fields, name, value);
+    if (!kept) return kept.error();
+    if (!*kept && writes && name.size() >= meta_prefix.size() &&
+        same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
+      problem = keep_meta(fields, name, value);
+    if (problem) return *std::move(problem);
+  }
+  fields.idempotency_key = unquoted(fields.idempotency_key);
+  if (auto problem = problem_with_sizes(fields)) return *std::move(problem);
+  return fields;
+}
+
+bool names_etag(std::string_view etags, std::string_view etag) {
+  while (!etags.empty()) {
+    std::string_view item = next_item(etags);
+    if (item == "*") return true;
+    if (item.starts_with("W/")) item.remove_prefix(2);
+    if (item.size() == etag.size() + 2 && item.front() == '"' && item.back() == '"' &&
+        item.substr(1, etag.size()) == etag)
+      return true;
+  }
+  return false;
+}
+
+bool accepts(std::string_view accept, std::string_view type) {
+  if (trimmed(accept).empty()) return true;
+  const std::string_view family = type.substr(0, type.find('/') + 1);
+  while (!accept.empty()) {
+    std::string_view item = next_item(accept);
+    const std::string_view named = next_item(item, ';');
+    const bool any =
+        named.ends_with("/*") &&
+        (named == "*/*" || same_ignoring_case(named.substr(0, named.size() - 1), family));
+    if (any || same_ignoring_case(named, type)) return true;
+  }
+  return false;
+}
+
+bool prefers(std::string_view prefer, std::string_view preference) {
+  while (!prefer.empty()) {
+    std::string_view item = next_item(prefer);
+    if (same_ignoring_case(next_item(item, ';'), preference)) return true;
+  }
+  return false;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,54 @@
+// Which header fields of a request for a key matter, and which cannot be obeyed?
+//
+// Pure. Refuses by name whatever Ouro would otherwise have to ignore although the client relies on
+// it.
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "runtime/http.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api {
+
+/// Views of the head; null data: the field is absent.
+struct KvFields {
+  std::string_view content_type;
+  std::string_view content_encoding;
+  std::string_view repr_digest;
+  std::string_view content_digest;
+  std::string_view context;
+  std::string_view idempotency_key;  ///< Without quotes.
+  std::string_view ttl;
+  std::string_view prefer;
+
+  std::string_view accept;
+  std::string_view if_match;
+  std::string_view if_none_match;
+  std::string_view if_modified_since;
+  std::string_view if_unmodified_since;
+  std::string_view if_range;
+  std::string_view range;
+  std::string_view want_repr_digest;
+
+  std::string meta;  ///< What Ouro-Meta-* fields say, as value_meta.hpp has it.
+};
+
+/// Problems: cas_needs_strong (If-Match and other conditions on writes, which buckets with
+/// concurrent values cannot keep), bad_content_type, bad_context, bad_idempotency_key, bad_meta,
+/// repeated_field, unsupported_field (400).
+Checked<KvFields> read_fields(const HttpHead& head);
+
+/// True when the list `etags` of If-Match or If-None-Match has `etag` (without quotes) or is "*".
+bool names_etag(std::string_view etags, std::string_view etag);
+
+/// True when a client that sent `accept` (null or empty: anything) can be given `type`, such as
+/// "application/json".
+bool accepts(std::string_view accept, std::string_view type);
+
+/// True when `prefer` has `preference`, such as "return=representation".
+bool prefers(std::string_view prefer, std::string_view preference);
+
+}  // namespace ouro::api

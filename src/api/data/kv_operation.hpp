@@ -1,0 +1,39 @@
+// A request for one key as the coordinator understands it, and its outcome as HTTP does.
+//
+// Pure, and the only way for both: so an operation of a batch is read, refused and answered exactly
+// as if it had been sent alone.
+#pragma once
+
+#include "api/data/kv_fields.hpp"
+#include "api/data/value_response.hpp"
+#include "api/http/problem.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/request.hpp"
+#include "runtime/http.hpp"
+
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace ouro::api {
+
+using KvOperation = std::variant<kv::Get, kv::Put, kv::Remove>;
+
+/// What a request asks for, and its fields, on which the answer depends.
+struct KvOrder {
+  KvOperation operation;
+  KvFields fields;  ///< Views of the request.
+};
+
+/// Takes the body of a PUT or POST as it is: what was encoded must have been decoded. Problems:
+/// those of read_fields() and read_terms(), and bad_ttl.
+Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
+                            const std::vector<std::pair<std::string, std::string>>& query,
+                            const cluster::View& view);
+
+HttpResponse response_of(kv::Outcome<kv::Found> outcome, const KvFields& fields,
+                         const Asked& asked);
+HttpResponse response_of(const kv::Outcome<kv::Written>& outcome, const Asked& asked);
+
+}  // namespace ouro::api

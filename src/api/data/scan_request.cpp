@@ -1,0 +1,63 @@
+#include "api/data/scan_request.hpp"
+
+#include "api/data/kv_terms.hpp"
+#include "api/http/text.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag) {
+  flag = value == "1" || value == "true";
+  if (flag || value == "0" || value == "false") return std::nullopt;
+  return bad_parameter(name + " must be 0 or 1");
+}
+
+std::optional<Problem> read_limit(const std::string& value, std::size_t& limit) {
+  const std::optional<unsigned> number = parse_number(value);
+  limit = number.value_or(0);
+  if (limit >= 1 && limit <= kv::list_limit_max) return std::nullopt;
+  return bad_parameter("limit must be a number from 1 to " + std::to_string(kv::list_limit_max));
+}
+
+std::optional<Problem> read_sequence(const std::string& value, kv::ListOrder& order) {
+  order = value == "key" ? kv::ListOrder::key : kv::ListOrder::token;
+  if (value == "key" || value == "token") return std::nullopt;
+  return bad_parameter("order must be key or token; without it a list is in the order of its keys");
+}
+
+std::optional<Problem> read_one(const std::string& name, const std::string& value, kv::List& list) {
+  if (name == "prefix") list.prefix = value;
+  if (name == "start") list.start = value;
+  if (name == "end") list.end = value;
+  if (name == "cursor") list.cursor = value;
+  if (name == "limit") return read_limit(value, list.limit);
+  if (name == "values") return read_flag(name, value, list.values);
+  if (name == "reverse") return read_flag(name, value, list.reverse);
+  if (name == "partial") return read_flag(name, value, list.partial);
+  if (name == "order") return read_sequence(value, list.order);
+  return std::nullopt;
+}
+
+}  // namespace
+
+Checked<kv::List> read_list(const Call& call) {
+  kv::List list;
+  list.bucket = call.name.bucket;
+  for (const auto& [name, value] : call.query)
+    if (auto problem = read_one(name, value, list)) return *std::move(problem);
+  const auto view = call.services.metadata.view();
+  const unsigned replicas =
+      std::min(view->bucket(list.bucket).n, static_cast<unsigned>(view->nodes().size()));
+  const Checked<KvTerms> terms = read_terms(call.query, replicas);
+  if (!terms) return terms.error();
+  list.r = terms->r;
+  list.deadline = call.request.received + terms->timeout;
+  return list;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,14 @@
+// What does a request for many keys ask for?
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "api/http/route.hpp"
+#include "kv/scan/lister.hpp"
+
+namespace ouro::api {
+
+/// prefix, start, end, limit, cursor, values, reverse, order, r, consistency and timeout of the
+/// query. Problem bad_parameter names the one that is out of range.
+Checked<kv::List> read_list(const Call& call);
+
+}  // namespace ouro::api

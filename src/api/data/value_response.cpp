@@ -1,0 +1,195 @@
+#include "api/data/value_response.hpp"
+
+#include "api/data/preconditions.hpp"
+#include "api/http/digest.hpp"
+#include "api/http/json.hpp"
+#include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// Values from this size on say that parts of them can be had.
+constexpr std::size_t ranges_from = 64 << 10;
+
+std::string quoted(std::string_view etag) {
+  std::string text;
+  text.reserve(etag.size() + 2);
+  text.append(1, '"').append(etag).append(1, '"');
+  return text;
+}
+
+std::string replicas(unsigned answered, unsigned of) {
+  return std::to_string(answered) + "/" + std::to_string(of);
+}
+
+template <class Answer>
+void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned answered) {
+  if (!answer.context.empty()) response.set("Ouro-Context", answer.context);
+  response.set("Ouro-Replicas", replicas(answered, answer.replicas));
+  response.set("Ouro-Primaries", std::to_string(answer.primaries));
+  response.set("Ouro-Epoch", std::to_string(answer.epoch));
+}
+
+Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
+
+/// What is kept beside a value: Ouro-Expires, Ouro-Meta-* and Repr-Digest.
+void set_kept_fields(HttpResponse& response, const kv::FoundValue& value) {
+  if (value.expires != 0) response.set("Ouro-Expires", rfc3339(value.expires));
+  if (value.meta.empty()) return;
+  for (const MetaItem& item : read_meta(value.meta)) {
+    if (item.is_users())
+      response.set("Ouro-Meta-" + std::string(item.name), std::string(item.value));
+    else if (item.name == meta_sha256)
+      response.set("Repr-Digest", digest_field(item.value));
+  }
+}
+
+/// Clients may take their time, and a part that is shared keeps the whole value in memory. So half
+/// of it or less is copied.
+SharedBytes part_of(const SharedBytes& value, std::size_t begin, std::size_t size) {
+  const SharedBytes part = value.part(begin, size);
+  return size > value.size() / 2 ? part : SharedBytes(std::string(part.view()));
+}
+
+/// The value, or the part of it that is asked for.
+void serve(HttpResponse& response, kv::FoundValue& value, const KvFields& fields,
+           const Asked& asked) {
+  const std::size_t size = value.value.size();
+  if (size >= ranges_from) response.set("Accept-Ranges", "bytes");
+  const auto range =
+      asked.method == HttpMethod::get ? wanted_range(fields, value.etag, size) : std::nullopt;
+  if (!range) return set_body(response, asked, std::move(value.value));
+  response.status = 206;
+  const std::size_t last = range->begin + range->size - 1;
+  response.set("Content-Range", "bytes " + std::to_string(range->begin) + "-" +
+                                    std::to_string(last) + "/" + std::to_string(size));
+  set_body(response, asked, part_of(value.value, range->begin, range->size));
+}
+
+HttpResponse unsatisfiable(std::size_t size, const Asked& asked) {
+  const Problem problem(
+      416, "range_not_satisfiable",
+      "the value has " + std::to_string(size) + " bytes: the range begins after them");
+  HttpResponse response = problem_response(problem, asked);
+  response.set("Content-Range", "bytes */" + std::to_string(size));
+  return response;
+}
+
+HttpResponse precondition_failed(const Asked& asked) {
+  return problem_response(Problem(412, "precondition_failed",
+                                  "the value is not the one that the request wants: read it anew"),
+                          asked);
+}
+
+HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {
+  kv::FoundValue& value = found.values.front();
+  const Precondition verdict = judge(fields, value.etag, value.modified);
+  if (verdict == Precondition::failed) return precondition_failed(asked);
+  const auto range = wanted_range(fields, value.etag, value.value.size());
+  if (range && range->size == 0 && asked.method == HttpMethod::get)
+    return unsatisfiable(value.value.size(), asked);
+  const bool unchanged = verdict == Precondition::not_modified;
+  HttpResponse response = new_response(unchanged ? 304 : 200, asked);
+  response.set("ETag", quoted(value.etag));
+  response.set("Last-Modified", http_date(value.modified));
+  set_answer_fields(response, found, found.answered);
+  if (unchanged) return response;
+  response.set("Content-Type", std::move(value.content_type));
+  set_kept_fields(response, value);
+  serve(response, value, fields, asked);
+  return response;
+}
+
+/// A line that stands in none of the values. Who writes a value cannot know the request's id, but
+/// may have chosen it.
+std::string boundary_for(const kv::Found& found, const Asked& asked) {
+  const auto is_in_a_value = [&found](const std::string& text) {
+    for (const kv::FoundValue& value : found.values)
+      if (value.value.view().find(text) != std::string_view::npos) return true;
+    return false;
+  };
+  std::string boundary = "ouro-" + asked.request_id.substr(0, 32);
+  for (unsigned i = 0; is_in_a_value(boundary); ++i) boundary += std::to_string(i);
+  return boundary;
+}
+
+HttpResponse multipart(const kv::Found& found, const Asked& asked) {
+  const std::string boundary = boundary_for(found, asked);
+  std::string body;
+  for (const kv::FoundValue& value : found.values) {
+    HttpResponse part;
+    part.set("Content-Type", value.content_type);
+    part.set("ETag", quoted(value.etag));
+    part.set("Last-Modified", http_date(value.modified));
+    set_kept_fields(part, value);
+    body.append("--").append(boundary).append("\r\n");
+    for (const auto& [name, text] : part.fields)
+      body.append(name).append(": ").append(text).append("\r\n");
+    body.append("\r\n").append(value.value.view()).append("\r\n");
+  }
+  body.append("--").append(boundary).append("--\r\n");
+  HttpResponse response = new_response(300, asked);
+  response.set("Content-Type", "multipart/mixed; boundary=" + boundary);
+  set_body(response, asked, SharedBytes(std::move(body)));
+  return response;
+}
+
+HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Asked& asked) {
+  HttpResponse response;
+  if (accepts(fields.accept, "application/json")) {
+    response = json_response(asked, siblings_json(found), 300);
+  } else if (accepts(fields.accept, "multipart/mixed")) {
+    response = multipart(found, asked);
+  } else {
+    const Problem problem(
+        409, "siblings",
+        "the key has " + std::to_string(found.values.size()) +
+            " concurrent values: read them with Accept: application/json or multipart/mixed, then "
+            "PUT the merged value with the Ouro-Context of this answer");
+    response = problem_response(problem, asked);
+  }
+  response.set("Ouro-Siblings", std::to_string(found.values.size()));
+  set_answer_fields(response, found, found.answered);
+  return response;
+}
+
+}  // namespace
+
+HttpResponse found_response(kv::Found found, const KvFields& fields, const Asked& asked) {
+  if (found.values.size() == 1) return one_value(found, fields, asked);
+  if (found.values.size() > 1) return siblings(found, fields, asked);
+  HttpResponse response =
+      problem_response(not_found("the key does not exist: PUT a value to it to create it"), asked);
+  set_answer_fields(response, found, found.answered);
+  return response;
+}
+
+HttpResponse written_response(const kv::Written& written, const Asked& asked) {
+  HttpResponse response;
+  if (asked.method == HttpMethod::del)
+    response = written.existed
+                   ? new_response(204, asked)
+                   : problem_response(not_found("there was nothing to delete: the key does not "
+                                                "exist"),
+                                      asked);
+  else
+    response = new_response(written.existed ? 204 : 201, asked);
+  if (!written.etag.empty()) response.set("ETag", quoted(written.etag));
+  if (written.siblings > 1) response.set("Ouro-Siblings", std::to_string(written.siblings));
+  set_answer_fields(response, written, written.acknowledged);
+  return response;
+}
+
+void add_representation(HttpResponse& response, kv::FoundValue value, const kv::Written& written) {
+  if (written.siblings > 1) return;
+  if (response.status == 204) response.status = 200;
+  response.set("Preference-Applied", "return=representation");
+  response.set("Content-Type", std::move(value.content_type));
+  set_kept_fields(response, value);
+  response.body = std::move(value.value);
+}
+
+}  // namespace ouro::api

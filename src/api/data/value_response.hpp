@@ -1,0 +1,24 @@
+// What does a client hear of the key that it read or wrote?
+//
+// Pure, like respond.hpp.
+#pragma once
+
+#include "api/data/kv_fields.hpp"
+#include "api/http/respond.hpp"
+#include "kv/request.hpp"
+
+namespace ouro::api {
+
+/// 200 one value, 206 a part of it, 304 the client has it, 300 siblings as JSON or, for a client
+/// that asks for it, as multipart/mixed, 409 siblings for a client that takes neither, 404, 412,
+/// 416. `fields` are those of the request.
+HttpResponse found_response(kv::Found found, const KvFields& fields, const Asked& asked);
+
+/// PUT and POST: 201 created, 204 replaced. DELETE: 204, or 404 when there was nothing to delete.
+HttpResponse written_response(const kv::Written& written, const Asked& asked);
+
+/// Shows the value that was written, for Prefer: return=representation; unless it has siblings now,
+/// which only a read can show.
+void add_representation(HttpResponse& response, kv::FoundValue value, const kv::Written& written);
+
+}  // namespace ouro::api

@@ -1,0 +1,58 @@
+#include "api/data/watch_json.hpp"
+
+#include "api/http/json_parts.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+const char* name_of(const kv::ChangeEvent& event) { return event.exists ? "put" : "delete"; }
+
+void put_change(Json& data, const kv::ChangeEvent& event) {
+  put_bytes(data, "key", event.key);
+  if (event.exists) data["etag"] = event.etag;
+  if (event.siblings > 1) data["siblings"] = event.siblings;
+  data["context"] = event.context;
+}
+
+std::string sse(std::string_view name, const Json& data) {
+  // dump_json() ends the line, and has no other inside.
+  return "event: " + std::string(name) + "\ndata: " + dump_json(data) + "\n";
+}
+
+}  // namespace
+
+std::string changes_events(const kv::Changes& changes) {
+  std::string text;
+  for (const kv::ChangeEvent& event : changes.events) {
+    Json data = Json::object();
+    put_change(data, event);
+    text += sse(name_of(event), data);
+  }
+  if (changes.resync)
+    text += sse("resync", {{"detail",
+                            "some changes are not kept any more: list the bucket now, what changes "
+                            "from here on follows"}});
+  if (!changes.ended.empty()) text += sse("end", {{"detail", changes.ended}});
+  return text;
+}
+
+std::string cursor_event(const std::string& cursor) {
+  return "id: " + cursor + "\n" + sse("cursor", {{"cursor", cursor}});
+}
+
+std::string changes_json(const kv::Changes& changes, const std::string& cursor) {
+  Json events = Json::array();
+  for (const kv::ChangeEvent& event : changes.events) {
+    Json entry{{"event", name_of(event)}};
+    put_change(entry, event);
+    events.push_back(std::move(entry));
+  }
+  Json document{{"events", std::move(events)}, {"resync", changes.resync}};
+  if (!changes.ended.empty()) document["ended"] = changes.ended;
+  document["cursor"] = cursor;
+  return dump_json(document);
+}
+
+}  // namespace ouro::api

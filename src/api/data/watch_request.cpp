@@ -1,0 +1,44 @@
+#include "api/data/watch_request.hpp"
+
+#include "api/data/kv_terms.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr unsigned timeout_ms_max = 600'000;
+constexpr Duration begin_time = 5s;
+
+std::optional<Problem> read_one(const std::string& name, const std::string& value,
+                                WatchTerms& terms) {
+  if (name == "prefix") terms.watch.prefix = value;
+  if (name == "since") terms.watch.since = value;
+  if (name == "feed") {
+    terms.long_poll = value == "longpoll";
+    if (!terms.long_poll && value != "sse") return bad_parameter("feed must be sse or longpoll");
+  }
+  if (name == "timeout") return read_timeout(value, timeout_ms_max, terms.timeout);
+  return std::nullopt;
+}
+
+}  // namespace
+
+Checked<WatchTerms> read_watch(const Call& call) {
+  WatchTerms terms;
+  terms.watch.bucket = call.name.bucket;
+  terms.watch.deadline = call.request.received + begin_time;
+  terms.timeout = 60s;
+  for (const auto& [name, value] : call.query)
+    if (auto problem = read_one(name, value, terms)) return *std::move(problem);
+  const std::string_view last = call.request.head.field("Last-Event-ID");
+  if (!last.empty()) terms.watch.since = last;
+  return terms;
+}
+
+}  // namespace ouro::api

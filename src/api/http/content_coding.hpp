@@ -1,0 +1,38 @@
+// How are bodies packed and unpacked on their way?
+//
+// In steps, so that a big body does not keep the event loop from other connections. What is
+// unpacked is bounded in size, whatever a few bytes claim to be.
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "api/http/unsent.hpp"
+#include "base/shared_bytes.hpp"
+#include "runtime/http.hpp"
+#include "runtime/task.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace ouro::api {
+
+enum class Coding : std::uint8_t { identity, gzip, zstd };
+
+/// "gzip", "x-gzip", "zstd", "identity" or nothing at all; no value for others, also for several.
+std::optional<Coding> coding_named(std::string_view content_encoding);
+
+/// What a client that sent `accept_encoding` likes best; identity without one.
+Coding preferred_coding(std::string_view accept_encoding);
+
+/// The most that `packed` bytes may become. Beyond a thousand times their size they are a trap.
+std::size_t unpacked_max(std::size_t packed, std::size_t size_max);
+
+/// Problems: bad_encoding (400), value_too_large (413) beyond `size_max` bytes.
+Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max);
+
+/// Packs the body of what `answer` gives, where that pays: text of some size, or a stream of it.
+/// What comes out counts as unsent.
+Task<HttpResponse> packed(Task<HttpResponse> answer, Coding coding, Unsent unsent);
+
+}  // namespace ouro::api

@@ -1,0 +1,111 @@
+#include "api/http/digest.hpp"
+
+#include "api/http/text.hpp"
+#include "base/base64.hpp"
+#include "base/check.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+
+namespace ouro::api {
+namespace {
+
+/// Some hundred microseconds of work.
+constexpr std::size_t digest_step = 256 << 10;
+
+using Context = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
+
+/// Looked up once: finding an algorithm costs OpenSSL 3 more than hashing a small value.
+const EVP_MD* algorithm_named(std::string_view name) {
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  static const EVP_MD* const sha512 = EVP_MD_fetch(nullptr, "SHA512", nullptr);
+  if (same_ignoring_case(name, "sha-256")) return sha256;
+  if (same_ignoring_case(name, "sha-512")) return sha512;
+  return nullptr;
+}
+
+Task<std::string> hash(const EVP_MD* algorithm, SharedBytes bytes) {
+  const Context context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  check(algorithm != nullptr && EVP_DigestInit_ex2(context.get(), algorithm, nullptr) == 1);
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const std::string_view part = rest.substr(0, digest_step);
+    check(EVP_DigestUpdate(context.get(), part.data(), part.size()) == 1);
+    rest.remove_prefix(part.size());
+    if (!rest.empty()) {
+      const asio::any_io_executor executor = co_await asio::this_coro::executor;
+      co_await asio::post(executor, asio::use_awaitable);
+    }
+  }
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  check(EVP_DigestFinal_ex(context.get(), digest, &size) == 1);
+  co_return std::string(digest, digest + size);
+}
+
+struct Named {
+  const EVP_MD* algorithm;
+  std::string digest;
+};
+
+/// One "sha-256=:base64:" of a field; nothing for an algorithm that is not known here.
+Checked<std::optional<Named>> read_digest(std::string_view item) {
+  const std::size_t equals = item.find('=');
+  if (equals == item.npos) return Problem(400, "bad_digest", "a digest looks like sha-256=:...:");
+  const EVP_MD* const algorithm = algorithm_named(item.substr(0, equals));
+  if (algorithm == nullptr) return std::optional<Named>();
+  std::string_view text = item.substr(equals + 1);
+  text = text.substr(0, text.find(';'));
+  Result<std::string> digest = Error{ErrorCode::invalid_argument, ""};
+  if (text.size() > 2 && text.front() == ':' && text.back() == ':')
+    digest = decode_base64(text.substr(1, text.size() - 2), Base64::standard);
+  if (!digest || digest->size() != static_cast<std::size_t>(EVP_MD_get_size(algorithm)))
+    return Problem(400, "bad_digest", "a digest is base64 between two colons: sha-256=:...:");
+  return std::optional(Named{algorithm, *std::move(digest)});
+}
+
+}  // namespace
+
+Task<std::string> sha256(SharedBytes bytes) {
+  return hash(algorithm_named("sha-256"), std::move(bytes));
+}
+
+std::string digest_field(std::string_view sha256) {
+  return "sha-256=:" + encode_base64(sha256, Base64::standard) + ":";
+}
+
+Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field) {
+  std::string known;
+  bool compared = false;
+  while (!field.empty()) {
+    const Checked<std::optional<Named>> read = read_digest(next_item(field));
+    if (!read) co_return read.error();
+    if (!*read) continue;
+    const Named& named = **read;
+    const std::string digest = co_await hash(named.algorithm, bytes);
+    if (digest != named.digest)
+      co_return Problem(
+          400, "digest_mismatch",
+          "the value that arrived is not the one that its digest names: send it again");
+    compared = true;
+    if (named.algorithm == algorithm_named("sha-256")) known = digest;
+  }
+  if (!compared)
+    co_return Problem(400, "bad_digest", "of all digests only sha-256 and sha-512 can be compared");
+  co_return known;
+}
+
+bool wants_sha256(std::string_view field) {
+  while (!field.empty()) {
+    std::string_view item = next_item(field);
+    if (same_ignoring_case(next_item(item, '='), "sha-256")) return item != "0";
+  }
+  return false;
+}
+
+}  // namespace ouro::api

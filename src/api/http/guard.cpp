@@ -1,0 +1,49 @@
+#include "api/http/guard.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+bool is_for_data(std::string_view target) {
+  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch");
+}
+
+}  // namespace
+
+HttpHandler::Admission Guard::admit(const HttpHead& head) {
+  Admission admission = behind_.admit(head);
+  const bool large = head.chunked || head.content_length > large_body;
+  if (admission.refusal.status == 0 && large && is_for_data(head.target) && !door_.open())
+    admission.refusal = turn_away();
+  return admission;
+}
+
+Task<HttpResponse> Guard::answer(HttpRequest& request) {
+  if (!is_for_data(request.head.target)) return behind_.answer(request);
+  return door_.open() ? inside(request) : wait_outside(request);
+}
+
+Task<HttpResponse> Guard::wait_outside(HttpRequest& request) {
+  co_await sleep_until(clock_, clock_.now() + outside);
+  if (door_.open()) co_return co_await inside(request);
+  HttpResponse refusal = turn_away();
+  refusal.close = false;  // a new connection would only cost more
+  co_return refusal;
+}
+
+HttpResponse Guard::turn_away() {
+  door_.turn_away();
+  return behind_.refuse(503, "overloaded",
+                        "this node has more requests than it can answer in time; nothing was done, "
+                        "so try again in a moment, or ask another node");
+}
+
+Task<HttpResponse> Guard::inside(HttpRequest& request) {
+  const kv::Door::Visit visit(door_);
+  co_return co_await behind_.answer(request);
+}
+
+}  // namespace ouro::api

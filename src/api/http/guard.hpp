@@ -1,0 +1,46 @@
+// Turns requests away before anything is done for them, when too many wait already.
+#pragma once
+
+#include "kv/flow/door.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/http.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+namespace ouro::api {
+
+/// Stands before the handler of one event loop; borrows all it is given. Only requests for data are
+/// ever turned away, with 503 and Retry-After: an operator may be about to help.
+///
+/// Saying no costs little, but many clients come back as soon as they heard it. A few thousand of
+/// them would keep the loop from all other work, so each waits outside for a while first. Then a
+/// connection costs two refusals a second at most, and who finds room by then is served. Only a
+/// large body is not let in for that: those that wait would take the memory of those that work.
+class Guard final : public HttpHandler {
+ public:
+  static constexpr Duration outside = std::chrono::milliseconds(500);
+  /// As many bytes as every connection may have of all that bodies may hold together.
+  static constexpr std::uint64_t large_body = std::uint64_t{64} << 10;
+
+  Guard(HttpHandler& behind, kv::Door& door, Clock& clock)
+      : behind_(behind), door_(door), clock_(clock) {}
+
+  Admission admit(const HttpHead& head) override;
+  Task<HttpResponse> answer(HttpRequest& request) override;
+  HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) override {
+    return behind_.refuse(status, code, detail);
+  }
+
+ private:
+  Task<HttpResponse> inside(HttpRequest& request);
+  Task<HttpResponse> wait_outside(HttpRequest& request);
+  HttpResponse turn_away();
+
+  HttpHandler& behind_;
+  kv::Door& door_;
+  Clock& clock_;
+};
+
+}  // namespace ouro::api

@@ -1,0 +1,46 @@
+#include "api/http/health.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace ouro::api {
+namespace {
+
+constexpr double loop_silence_max = 30;  // seconds
+
+std::string loops_problem(const std::vector<double>& silent) {
+  for (std::size_t i = 0; i < silent.size(); ++i)
+    if (silent[i] > loop_silence_max)
+      return fmt::format("event loop {} has stood still for {:.0f} s", i, silent[i]);
+  return {};
+}
+
+}  // namespace
+
+std::vector<HealthCheck> liveness_checks(const HealthSigns& signs) {
+  return {{"loops", loops_problem(signs.silent_loops)}};
+}
+
+std::vector<HealthCheck> readiness_checks(const HealthSigns& signs) {
+  std::vector<HealthCheck> checks = liveness_checks(signs);
+  checks.push_back(
+      {"cluster", signs.knows_cluster ? "" : "it has not been let into a cluster yet"});
+  checks.push_back({"storage", signs.storage_problem});
+  checks.push_back({"service", signs.retreat});
+  return checks;
+}
+
+bool is_well(const std::vector<HealthCheck>& checks) {
+  return std::ranges::all_of(checks, &std::string::empty, &HealthCheck::problem);
+}
+
+std::string health_text(const std::vector<HealthCheck>& checks) {
+  std::string text;
+  for (const HealthCheck& check : checks)
+    text += check.problem.empty() ? fmt::format("[+]{} ok\n", check.name)
+                                  : fmt::format("[-]{} failed: {}\n", check.name, check.problem);
+  return text + (is_well(checks) ? "ok\n" : "failed\n");
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,54 @@
+// What does the JSON object that a client sent say?
+//
+// For the files that read bodies only.
+#pragma once
+
+#include "api/http/problem.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::api {
+
+/// An object read member by member; the first thing that is wrong is kept. A member that nobody
+/// asked for is wrong too: a misspelt one that is ignored could cost data.
+class JsonReader {
+ public:
+  explicit JsonReader(std::string_view body);
+  explicit JsonReader(nlohmann::json object);
+
+  /// Is there a member of that name? It is known then.
+  bool has(const char* name);
+  /// Is it that string?
+  bool is_text(const char* name, std::string_view text);
+
+  // Each notes what is wrong, and gives something harmless then.
+  std::string text(const char* name);
+  bool flag(const char* name);  ///< False if it is absent.
+  std::uint64_t number(const char* name);
+  std::vector<std::string> texts(const char* name);
+  nlohmann::json object(const char* name);
+  std::vector<nlohmann::json> objects(const char* name);  ///< None if it is absent.
+
+  void fail(std::string detail);
+  void fail(Problem problem);
+
+  /// After everything was read: what is wrong, if anything is. Code bad_body, unless fail() said
+  /// otherwise.
+  std::optional<Problem> problem();
+
+ private:
+  std::string members() const;
+
+  nlohmann::json object_;
+  std::set<std::string, std::less<>> known_;
+  std::optional<Problem> problem_;
+};
+
+}  // namespace ouro::api

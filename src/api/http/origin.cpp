@@ -1,0 +1,89 @@
+#include "api/http/origin.hpp"
+
+#include "api/http/text.hpp"
+
+#include <algorithm>
+#include <string_view>
+
+namespace ouro::api {
+namespace {
+
+/// The host of "host:port", "[::1]:port" or "host".
+std::string_view without_port(std::string_view host) {
+  if (host.starts_with('[')) return host.substr(0, host.find(']') + 1);
+  return host.substr(0, host.find(':'));
+}
+
+/// Nobody can make an address point elsewhere.
+bool is_address(std::string_view host) {
+  return host.starts_with('[') ||
+         (!host.empty() && host.find_first_not_of("0123456789.") == host.npos);
+}
+
+bool is_local(std::string_view host) {
+  constexpr std::string_view local = "localhost";
+  constexpr std::string_view below = ".localhost";
+  if (same_ignoring_case(host, local)) return true;
+  return host.size() > below.size() &&
+         same_ignoring_case(host.substr(host.size() - below.size()), below);
+}
+
+bool is_ours(std::string_view host, const cluster::View& view, std::span<const std::string> names) {
+  if (is_address(host) || is_local(host)) return true;
+  const auto is_host = [host](std::string_view name) {
+    return name == "*" || same_ignoring_case(name, host);
+  };
+  return std::ranges::any_of(names, is_host) ||
+         std::ranges::any_of(view.nodes(), is_host, &cluster::Node::host);
+}
+
+Problem foreign_host(std::string_view host) {
+  return Problem(421, "foreign_host",
+                 "this node does not go by the name " + std::string(host.substr(0, 80)) +
+                     ": start it with --http-name NAME if it should, or use its address");
+}
+
+/// The host and port of "http://host:port"; "null" and others come to themselves.
+std::string_view authority(std::string_view origin) {
+  const std::size_t scheme = origin.find("://");
+  return scheme == origin.npos ? origin : origin.substr(scheme + 3);
+}
+
+/// The page of another member, which looks for one that lives.
+bool is_members(std::string_view origin, const cluster::View& view) {
+  return std::ranges::any_of(view.nodes(), [origin](const cluster::Node& node) {
+    return node.http_port != 0 &&
+           same_ignoring_case(authority(origin), address_text(node.host, node.http_port));
+  });
+}
+
+/// A link to this node on somebody's page: the user sees the answer, the page does not.
+bool is_visit(const HttpHead& head) {
+  return head.method == HttpMethod::get && head.field("Sec-Fetch-Mode") == "navigate" &&
+         head.field("Sec-Fetch-Dest") == "document";
+}
+
+}  // namespace
+
+std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::View& view,
+                                           std::span<const std::string> names) {
+  std::string_view host, origin, site;
+  for (const auto& [name, value] : head.fields) {
+    if (same_ignoring_case(name, "Host")) host = value;
+    if (same_ignoring_case(name, "Origin")) origin = value;
+    if (same_ignoring_case(name, "Sec-Fetch-Site")) site = value;
+  }
+  if (!host.empty() && !is_ours(without_port(host), view, names))
+    return foreign_host(without_port(host));
+  const bool own_page =
+      !origin.empty() && (same_ignoring_case(authority(origin), host) || is_members(origin, view));
+  const bool from_elsewhere =
+      !own_page && (!origin.empty() || site == "cross-site" || site == "same-site");
+  if (!from_elsewhere || is_visit(head)) return std::nullopt;
+  return Problem(
+      403, "foreign_origin",
+      "pages of other origins may not use this node: send the request from a program, or "
+      "from a page of this node");
+}
+
+}  // namespace ouro::api

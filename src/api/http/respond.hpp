@@ -1,0 +1,37 @@
+// How does an answer become an HTTP response?
+//
+// Pure: values in, responses out, so that every status and header can be tested with literals.
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "kv/journey.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/http.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace ouro::api {
+
+/// What a response needs to know of its request.
+struct Asked {
+  HttpMethod method = HttpMethod::get;
+  std::string request_id;
+  TraceContext trace{};
+};
+
+/// A response with the fields that all have: X-Request-Id and the security headers.
+HttpResponse new_response(unsigned status, const Asked& asked);
+
+/// Gives `body` to the response, or for HEAD only announces its size.
+void set_body(HttpResponse& response, const Asked& asked, SharedBytes body);
+
+/// 200 (or `status`) with a JSON document.
+HttpResponse json_response(const Asked& asked, std::string document, unsigned status = 200);
+
+HttpResponse problem_response(const Problem& problem, const Asked& asked);
+
+/// Server-Timing: how long the request took here, and where that time went, in milliseconds.
+void set_timing(HttpResponse& response, const kv::Journey& journey, Duration total);
+
+}  // namespace ouro::api

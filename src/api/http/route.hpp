@@ -1,0 +1,63 @@
+// What is a route made of?
+//
+// To add one: declare its function in routes.hpp, write it in a file of its subject, and give it a
+// line in route_table.cpp and in api/openapi.yaml.
+#pragma once
+
+#include "api/http/byte_budget.hpp"
+#include "api/http/respond.hpp"
+#include "api/http/services.hpp"
+#include "api/http/unsent.hpp"
+#include "kv/request.hpp"
+#include "runtime/http.hpp"
+#include "runtime/task.hpp"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+
+using Query = std::vector<std::pair<std::string, std::string>>;
+
+/// One request on its way through its route. What the references name lives until the route has
+/// answered; the source of a streamed body lives on and takes what it needs along.
+struct Call {
+  const Services& services;
+  HttpRequest& request;
+  kv::KeyName name;  ///< Of the path: decoded, and within the bounds of kv/request.hpp.
+  Query query;       ///< Decoded; only names that the route has.
+  Asked asked;
+  ByteBudget& unpacking;  ///< What packed bodies may become.
+  const Unsent& unsent;   ///< Counts the bodies of answers that may be large.
+};
+
+/// What a route does: with waiting, or at once.
+struct Action {
+  using Waiting = Task<HttpResponse> (*)(Call);
+  using AtOnce = HttpResponse (*)(const Call&);
+
+  constexpr Action(Waiting function) : waiting(function) {}
+  constexpr Action(AtOnce function) : at_once(function) {}
+
+  Waiting waiting = nullptr;
+  AtOnce at_once = nullptr;
+};
+
+struct Route {
+  HttpMethod method;  ///< GET answers HEAD too.
+  /// May end in "{bucket}" or "{bucket}/{key}". A key is all that follows, with its slashes.
+  std::string_view path;
+  Action action;
+  /// Of the query, separated by spaces; others are refused. "*": any, the page reads them.
+  std::string_view parameters{};
+  std::uint64_t body_max = 0;  ///< 0: a request has no body.
+};
+
+/// All routes of a node.
+std::span<const Route> routes();
+
+}  // namespace ouro::api

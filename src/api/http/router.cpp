@@ -1,0 +1,202 @@
+#include "api/http/router.hpp"
+
+#include "runtime/url.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <ranges>
+
+namespace ouro::api {
+namespace {
+
+constexpr std::size_t shown_max = 80;
+constexpr std::size_t nearby_max = 6;
+
+/// What a person may take from the address that was asked for: short, and printable.
+std::string shown(std::string_view path) {
+  std::string text;
+  for (const char c : path.substr(0, shown_max)) text += c > ' ' && c < '\x7f' ? c : '?';
+  if (path.size() > shown_max) text += "...";
+  return text;
+}
+
+Problem bad_target(std::string detail) { return Problem(400, "bad_target", std::move(detail)); }
+
+std::size_t common_prefix(std::string_view a, std::string_view b) {
+  return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
+}
+
+/// The paths that begin most like `path`.
+std::string nearby(std::string_view path) {
+  std::size_t most = 0;
+  for (const Route& route : routes()) most = std::max(most, common_prefix(route.path, path));
+  std::vector<std::string_view> found;
+  for (const Route& route : routes())
+    if (common_prefix(route.path, path) == most &&
+        std::ranges::find(found, route.path) == found.end())
+      found.push_back(route.path);
+  std::string text;
+  for (const std::string_view each : found | std::views::take(nearby_max))
+    text.append(text.empty() ? "" : ", ").append(each);
+  return text;
+}
+
+Problem no_such_route(std::string_view path) {
+  return Problem(404, "no_such_route",
+                 "there is nothing at " + shown(path) + "; there is " + nearby(path) +
+                     ", and /openapi.json tells all");
+}
+
+std::string_view name_of(HttpMethod method) {
+  switch (method) {
+    case HttpMethod::get:
+      return "GET, HEAD";
+    case HttpMethod::put:
+      return "PUT";
+    case HttpMethod::post:
+      return "POST";
+    default:
+      return "DELETE";
+  }
+}
+
+bool answers(const Route& route, HttpMethod method) {
+  return route.method == method || (method == HttpMethod::head && route.method == HttpMethod::get);
+}
+
+/// The target in origin form; clients may also send the absolute form that they use with proxies.
+std::string_view origin_form(std::string_view target) {
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!target.starts_with(scheme)) continue;
+    const std::size_t slash = target.find('/', scheme.size());
+    return slash == target.npos ? "/" : target.substr(slash);
+  }
+  return target;
+}
+
+std::string_view path_of(std::string_view target) {
+  const std::string_view whole = origin_form(target);
+  return whole.substr(0, whole.find('?'));
+}
+
+std::optional<Match> match(const Route& route, std::string_view path) {
+  const std::size_t fixed = std::min(route.path.find('{'), route.path.size());
+  if (!path.starts_with(route.path.substr(0, fixed))) return std::nullopt;
+  const std::string_view shape = route.path.substr(fixed);
+  const std::string_view rest = path.substr(fixed);
+  const std::size_t slash = rest.find('/');
+  if (shape == "{bucket}/{key}" && slash != rest.npos)
+    return Match{&route, rest.substr(0, slash), rest.substr(slash + 1)};
+  if (shape == "{bucket}" && slash == rest.npos && !rest.empty()) return Match{&route, rest, {}};
+  if (shape.empty() && rest.empty()) return Match{&route, {}, {}};
+  return std::nullopt;
+}
+
+Problem method_not_allowed(std::string_view path) {
+  std::string methods;
+  for (const Route& route : routes())
+    if (match(route, path))
+      methods.append(methods.empty() ? "" : ", ").append(name_of(route.method));
+  Problem problem(405, "method_not_allowed", shown(path) + " has the methods " + methods + " only");
+  problem.allow = std::move(methods);
+  return problem;
+}
+
+bool is_bucket_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+         c == '_' || c == '-';
+}
+
+std::optional<Problem> problem_with_bucket(const std::string& bucket) {
+  if (!bucket.empty() && bucket.size() <= kv::bucket_size_max &&
+      std::ranges::all_of(bucket, is_bucket_character))
+    return std::nullopt;
+  return Problem(400, "bad_bucket",
+                 "a bucket's name has 1 to " + std::to_string(kv::bucket_size_max) +
+                     " letters, digits, '.', '_' and '-'");
+}
+
+std::optional<Problem> problem_with_key(const std::string& key) {
+  if (key.empty())
+    return Problem(400, "key_missing", "the key is missing: it is everything after the bucket's /");
+  if (key.size() <= kv::key_size_max) return std::nullopt;
+  return Problem(414, "key_too_long",
+                 "the key has " + std::to_string(key.size()) + " bytes: at most " +
+                     std::to_string(kv::key_size_max) + " are allowed");
+}
+
+Checked<kv::KeyName> decode_name(const Match& match) {
+  Result<std::string> bucket = percent_decode(match.bucket);
+  if (!bucket) return bad_target(bucket.error().message);
+  if (auto problem = problem_with_bucket(*bucket)) return *std::move(problem);
+  if (!match.route->path.ends_with("{key}")) return kv::KeyName{*std::move(bucket), {}};
+  Result<std::string> key = percent_decode(match.key);
+  if (!key) return bad_target(key.error().message);
+  if (auto problem = problem_with_key(*key)) return *std::move(problem);
+  return kv::KeyName{*std::move(bucket), *std::move(key)};
+}
+
+/// Does the list `words`, separated by spaces, have `word`?
+bool has_word(std::string_view words, std::string_view word) {
+  while (!words.empty()) {
+    const std::size_t end = std::min(words.find(' '), words.size());
+    if (words.substr(0, end) == word) return true;
+    words.remove_prefix(std::min(end + 1, words.size()));
+  }
+  return false;
+}
+
+/// A parameter that is ignored silently is a promise broken silently.
+std::optional<Problem> problem_with_query(const Route& route, const Query& query) {
+  if (route.parameters == "*") return std::nullopt;
+  for (auto at = query.begin(); at != query.end(); ++at) {
+    const std::string& name = at->first;
+    if (!has_word(route.parameters, name)) {
+      std::string detail = "there is no parameter \"" + shown(name) + "\" here";
+      if (!route.parameters.empty()) detail.append(": there are ").append(route.parameters);
+      return bad_parameter(std::move(detail));
+    }
+    if (std::any_of(query.begin(), at, [&](const auto& other) { return other.first == name; }))
+      return bad_parameter(name + " is given twice");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Checked<Match> find_route(HttpMethod method, std::string_view target) {
+  const std::string_view path = path_of(target);
+  bool exists = false;
+  for (const Route& route : routes()) {
+    const std::optional<Match> found = match(route, path);
+    if (!found) continue;
+    if (answers(route, method)) return *found;
+    exists = true;
+  }
+  return exists ? method_not_allowed(path) : no_such_route(path);
+}
+
+Match match_known(const Route& route, std::string_view target) {
+  return match(route, path_of(target)).value_or(Match{&route, {}, {}});
+}
+
+const Route* route_of(HttpMethod method, std::string_view target) {
+  const std::string_view path = path_of(target);
+  for (const Route& route : routes())
+    if (answers(route, method) && match(route, path)) return &route;
+  return nullptr;
+}
+
+Checked<Named> read_target(const Match& match, std::string_view target) {
+  Result<Target> parsed = parse_target(origin_form(target));
+  if (!parsed) return bad_target(parsed.error().message);
+  if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
+  Named named{{}, std::move(parsed->query)};
+  if (match.route->path.find('{') == std::string_view::npos) return named;
+  Checked<kv::KeyName> name = decode_name(match);
+  if (!name) return name.error();
+  named.name = *std::move(name);
+  return named;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,39 @@
+// Which route does a request take?
+//
+// Pure: looks at the method and the target only. A key is everything after its bucket, with its
+// slashes, percent-decoded once.
+#pragma once
+
+#include "api/http/route.hpp"
+
+#include <string_view>
+
+namespace ouro::api {
+
+/// A route with the parts of the name that its path had, still encoded: views of the target.
+struct Match {
+  const Route* route = nullptr;
+  std::string_view bucket;
+  std::string_view key;
+};
+
+/// Decodes nothing and allocates only for problems: no_such_route (404, says what there is nearby),
+/// method_not_allowed (405).
+Checked<Match> find_route(HttpMethod method, std::string_view target);
+
+/// The same for a request whose route is known already.
+Match match_known(const Route& route, std::string_view target);
+
+/// The same for who only wants to know; null if there is none.
+const Route* route_of(HttpMethod method, std::string_view target);
+
+/// What else the target says.
+struct Named {
+  kv::KeyName name;
+  Query query;
+};
+
+/// Problems: bad_target, bad_bucket, key_missing, bad_parameter (400), key_too_long (414).
+Checked<Named> read_target(const Match& match, std::string_view target);
+
+}  // namespace ouro::api

@@ -1,0 +1,73 @@
+// The functions of all routes, by the file that has them.
+#pragma once
+
+#include "api/http/route.hpp"
+
+namespace ouro::api {
+
+// kv_routes.cpp
+Task<HttpResponse> get_value(Call call);
+Task<HttpResponse> put_value(Call call);
+Task<HttpResponse> delete_value(Call call);
+
+// bucket_routes.cpp
+HttpResponse get_buckets(const Call& call);
+HttpResponse get_bucket(const Call& call);
+Task<HttpResponse> put_defaults(Call call);
+Task<HttpResponse> put_bucket(Call call);
+Task<HttpResponse> delete_bucket(Call call);
+
+// scan_routes.cpp
+Task<HttpResponse> list_keys(Call call);
+Task<HttpResponse> add_value(Call call);
+
+// batch_routes.cpp
+Task<HttpResponse> run_batch(Call call);
+
+// watch_routes.cpp
+Task<HttpResponse> watch_bucket(Call call);
+
+// ring_routes.cpp
+HttpResponse get_ring(const Call& call);
+HttpResponse get_place(const Call& call);
+
+// cluster_routes.cpp
+Task<HttpResponse> get_cluster(Call call);
+Task<HttpResponse> get_transfers(Call call);
+Task<HttpResponse> stage_change(Call call);
+Task<HttpResponse> plan_change(Call call);
+Task<HttpResponse> commit_plan(Call call);
+Task<HttpResponse> abort_change(Call call);
+Task<HttpResponse> double_arcs(Call call);
+Task<HttpResponse> ask_what_if(Call call);
+
+// hints_routes.cpp
+Task<HttpResponse> pause_hints(Call call);
+Task<HttpResponse> resume_hints(Call call);
+Task<HttpResponse> sync_hints(Call call);
+
+// repair_routes.cpp
+Task<HttpResponse> get_key_report(Call call);
+Task<HttpResponse> pause_anti_entropy(Call call);
+Task<HttpResponse> resume_anti_entropy(Call call);
+Task<HttpResponse> run_anti_entropy(Call call);
+
+// documents/document_routes.cpp
+Task<HttpResponse> get_document(Call call);
+
+// vitals/vitals_routes.cpp
+HttpResponse get_livez(const Call& call);
+HttpResponse get_readyz(const Call& call);
+HttpResponse get_startupz(const Call& call);
+HttpResponse get_metrics(const Call& call);
+Task<HttpResponse> get_overview(Call call);
+Task<HttpResponse> get_events(Call call);
+
+// node_routes.cpp
+HttpResponse get_index(const Call& call);
+HttpResponse get_dashboard(const Call& call);
+HttpResponse get_way_to_dashboard(const Call& call);
+HttpResponse get_openapi_json(const Call& call);
+HttpResponse get_openapi_yaml(const Call& call);
+
+}  // namespace ouro::api

@@ -1,0 +1,69 @@
+// What the routes work with: everything below the API that one of them needs.
+#pragma once
+
+#include "api/http/health.hpp"
+#include "base/random.hpp"
+#include "cluster/administration.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/coordinator.hpp"
+#include "kv/coordinator/together.hpp"
+#include "kv/feed/watcher.hpp"
+#include "kv/hints/hints.hpp"
+#include "kv/model/batcher.hpp"
+#include "kv/repair/desk.hpp"
+#include "kv/repair/forensics.hpp"
+#include "kv/scan/lister.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/peers.hpp"
+#include "runtime/tracer.hpp"
+#include "runtime/world.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// Why a node does not serve yet, each a sentence; empty once it does. Must not wait.
+using Unready = std::function<std::vector<std::string>()>;
+
+class NodeDocuments;
+class Observatory;
+class HttpCounts;
+struct Trouble;
+
+/// Of one event loop. All outlive its handler and belong to that loop, or may be used from any
+/// thread.
+struct Services {
+  kv::Coordinator& coordinator;
+  kv::Batcher& batcher;
+  kv::Lister& lister;
+  kv::Watcher& watcher;
+  const cluster::Metadata& metadata;
+  cluster::Administration& administration;
+  const Peers& peers;
+  Clock& clock;
+  Random& random;  ///< Of request ids and new keys.
+  NodeId self{};
+  Unready unready;
+  kv::Hints* hints = nullptr;
+  kv::RepairDesk* repair = nullptr;  ///< Of the whole cluster.
+  kv::Forensics* forensics = nullptr;
+  /// By which clients may call this node (Host), besides its address; "*": any.
+  std::vector<std::string> names{};
+  std::function<HealthSigns()> signs{};  ///< How the node is. Must not wait.
+  // Null where there is but a handler, in tests:
+  const NodeDocuments* documents = nullptr;
+  Observatory* observatory = nullptr;
+  Loop* loop = nullptr;  ///< The handler's own.
+  Tracer* tracer = nullptr;
+  HttpCounts* counts = nullptr;
+  /// Hears of every answer about data that is late or that a node is to blame for. Must not wait.
+  std::function<void(const Trouble&)> trouble{};
+  kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
+
+  /// This node's opinion.
+  bool reachable(NodeId node) const { return node == self || peers.reachable(node); }
+};
+
+}  // namespace ouro::api

@@ -1,0 +1,24 @@
+#include "api/monitoring/metrics/metrics.hpp"
+
+#include "api/monitoring/metrics/metrics_parts.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+
+std::string Metrics::text(MetricsFormat format) const {
+  const std::shared_ptr<const Vitals> vitals = recorder_.vitals();
+  Exposition out(format);
+  write_identity(out, instruments_, *vitals);
+  write_statistics(out, instruments_.statistics);
+  write_http(out, traffic_.answers);
+  write_traces(out, traffic_.spans);
+  write_cluster(out, instruments_);
+  write_clocks(out, instruments_, *clocks_.offsets());
+  write_hints(out, instruments_, *vitals);
+  write_storage(out, instruments_.databases);
+  write_process(out, *vitals);
+  return std::move(out).finish();
+}
+
+}  // namespace ouro::api

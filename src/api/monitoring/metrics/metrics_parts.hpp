@@ -1,0 +1,28 @@
+// The groups of families in /metrics, one function each. For metrics.cpp only.
+#pragma once
+
+#include "api/monitoring/metrics/exposition.hpp"
+#include "api/monitoring/vitals/clock_watch.hpp"
+#include "api/monitoring/vitals/http_counts.hpp"
+#include "api/monitoring/vitals/instruments.hpp"
+#include "api/monitoring/vitals/vitals.hpp"
+#include "runtime/trace.hpp"
+
+#include <vector>
+
+namespace ouro::api {
+
+/// Prometheus has floating point numbers only.
+inline double number(std::uint64_t value) { return static_cast<double>(value); }
+
+void write_identity(Exposition& out, const Instruments& instruments, const Vitals& vitals);
+void write_statistics(Exposition& out, const std::vector<const kv::Statistics*>& loops);
+void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops);
+void write_traces(Exposition& out, const SpanSink* spans);
+void write_cluster(Exposition& out, const Instruments& instruments);
+void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets);
+void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
+void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
+void write_process(Exposition& out, const Vitals& vitals);
+
+}  // namespace ouro::api

@@ -1,0 +1,110 @@
+#include "api/monitoring/metrics/metrics_parts.hpp"
+#include "api/monitoring/overview/arc_health.hpp"
+
+#include <chrono>
+#include <map>
+#include <string>
+
+namespace ouro::api {
+namespace {
+
+using cluster::swim::State;
+
+/// Beyond so many peers nobody looks at single ones, and their series would be many.
+constexpr std::size_t peers_max = 64;
+
+}  // namespace
+
+void write_identity(Exposition& out, const Instruments& instruments, const Vitals& vitals) {
+  out.gauge("ouro_build_info", "Which build runs.");
+  out.sample(1, {{"version", vitals.version}});
+  const auto view = instruments.metadata.view();
+  const cluster::Node* const self = view->node(instruments.self);
+  out.gauge("ouro_node_info", "Which node this is.");
+  if (self != nullptr) out.sample(1, {{"node", self->name}, {"zone", self->zone}});
+}
+
+void write_cluster(Exposition& out, const Instruments& instruments) {
+  const auto view = instruments.metadata.view();
+  const auto liveness = instruments.administration.liveness();
+  std::map<State, std::size_t> nodes{{State::alive, 1}, {State::suspect, 0}, {State::dead, 0}};
+  for (const cluster::MemberLiveness& member : liveness->members) ++nodes[member.state];
+  out.gauge("ouro_cluster_nodes", "Members, as this node sees them.");
+  out.sample(number(nodes[State::alive]), {{"state", "alive"}});
+  out.sample(number(nodes[State::suspect]), {{"state", "suspect"}});
+  out.sample(number(nodes[State::dead]), {{"state", "dead"}});
+
+  const ArcHealth arcs = arc_health(*view, view->defaults().n, [&](NodeId node) {
+    const cluster::MemberLiveness* const member = liveness->find(node);
+    return member == nullptr || member->state != State::dead;
+  });
+  out.gauge("ouro_cluster_arcs",
+            "Arcs by how many of their replicas are up, as this node sees it.");
+  out.sample(number(arcs.full), {{"state", "full"}});
+  out.sample(number(arcs.quorum), {{"state", "quorum"}});
+  out.sample(number(arcs.unavailable), {{"state", "unavailable"}});
+  out.gauge("ouro_ring_epoch", "The epoch that this node has applied.");
+  out.sample(number(view->epoch()));
+
+  if (liveness->members.size() > peers_max) return;
+  out.gauge("ouro_peer_round_trip_seconds", "Median of the last probes of a peer.");
+  for (const cluster::MemberLiveness& member : liveness->members)
+    if (const cluster::Node* const peer = view->node(member.id))
+      out.sample(std::chrono::duration<double>(member.round_trip_median).count(),
+                 {{"peer", peer->name}});
+}
+
+void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets) {
+  const auto view = instruments.metadata.view();
+  const cluster::Node* const self = view->node(instruments.self);
+  if (view->nodes().size() > peers_max + 1) return;
+  out.gauge("ouro_clock_skew_seconds",
+            "How far the clock of a peer is ahead of this node's; negative: behind.");
+  for (const auto& [name, ahead] : offsets)
+    if (self == nullptr || name != self->name)
+      out.sample(std::chrono::duration<double>(ahead).count(), {{"peer", name}});
+}
+
+void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals) {
+  out.gauge("ouro_hints", "Writes that this node keeps for absent ones.");
+  out.sample(number(vitals.hints.count));
+  out.gauge("ouro_hints_bytes", "What they take on disk, by the node that they are for.");
+  const auto view = instruments.metadata.view();
+  for (const cluster::Node& node : view->nodes()) {
+    const auto target = vitals.hints.targets.find(node.name);
+    const bool known = target != vitals.hints.targets.end();
+    if (node.id != instruments.self && (known || view->nodes().size() <= peers_max))
+      out.sample(known ? number(target->second.bytes) : 0, {{"target", node.name}});
+  }
+  out.gauge("ouro_hints_oldest_seconds", "How long the oldest of them has waited.");
+  out.sample(vitals.hints.oldest_seconds);
+  out.gauge("ouro_transfers", "Arcs on their way to this node.");
+  out.sample(number(vitals.transfers));
+}
+
+void write_process(Exposition& out, const Vitals& vitals) {
+  const Resources& has = vitals.resources;
+  out.gauge("ouro_disk_free_bytes", "What can still be written to the disk with the data.");
+  out.sample(number(has.disk_free));
+  out.gauge("ouro_disk_size_bytes", "How large that disk is.");
+  out.sample(number(has.disk_total));
+  out.gauge("ouro_memory_budget_bytes", "What the data engine may use.");
+  out.sample(number(vitals.memory_budget));
+
+  out.counter("process_cpu_seconds", "Time of processors that was used.");
+  out.sample(has.cpu_seconds);
+  out.gauge("process_resident_memory_bytes", "Memory that is held.");
+  out.sample(number(has.resident));
+  out.gauge("process_virtual_memory_bytes", "Memory that is addressed.");
+  out.sample(number(has.addressed));
+  out.gauge("process_open_fds", "Open files and connections.");
+  out.sample(number(has.open_files));
+  out.gauge("process_max_fds", "How many of them there may be.");
+  out.sample(number(has.open_files_max));
+  out.gauge("process_threads", "Threads.");
+  out.sample(number(has.threads));
+  out.gauge("process_start_time_seconds", "When the process was started, since 1970.");
+  out.sample(number(has.started) / 1e6);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,61 @@
+#include "api/monitoring/metrics/metrics_parts.hpp"
+
+#include <string>
+
+namespace ouro::api {
+namespace {
+
+using engine::Stats;
+
+struct Listed {
+  const char* name;
+  const char* help;
+  std::uint64_t Stats::*value;
+};
+constexpr Listed gauges[] = {
+    {"ouro_storage_memtable_bytes", "Changes that are not in tables yet.", &Stats::memtable_bytes},
+    {"ouro_storage_table_bytes", "Of table files.", &Stats::table_bytes},
+    {"ouro_storage_table_files", "Table files.", &Stats::table_files},
+};
+constexpr Listed counters[] = {
+    {"ouro_storage_commits", "Batches written.", &Stats::commits},
+    {"ouro_storage_commit_groups", "Groups of batches that were written at once.",
+     &Stats::commit_groups},
+    {"ouro_storage_log_syncs", "Times that the log was synced.", &Stats::log_syncs},
+    {"ouro_storage_log_bytes", "Written to the log.", &Stats::log_bytes},
+    {"ouro_storage_flushes", "Memtables that became tables.", &Stats::flushes},
+    {"ouro_storage_compactions", "Merges of tables.", &Stats::compactions},
+    {"ouro_storage_compaction_read_bytes", "Read by merges.", &Stats::compaction_bytes_read},
+    {"ouro_storage_compaction_written_bytes", "Written by merges.",
+     &Stats::compaction_bytes_written},
+    {"ouro_storage_cache_hits", "Blocks that were in the cache.", &Stats::cache_hits},
+    {"ouro_storage_cache_misses", "Blocks that were not.", &Stats::cache_misses},
+    {"ouro_storage_filter_skips", "Tables that a filter ruled out.", &Stats::filter_skips},
+    {"ouro_storage_scrubbed_bytes", "Read over again in search of damage.", &Stats::scrubbed_bytes},
+    {"ouro_storage_damages", "Damaged places that were found.", &Stats::scrub_damage},
+};
+
+}  // namespace
+
+void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases) {
+  std::vector<Stats> all;
+  for (const Instruments::Database& database : databases) all.push_back(database.db.stats());
+  const auto samples = [&](std::uint64_t Stats::*value) {
+    for (std::size_t i = 0; i < all.size(); ++i)
+      out.sample(number(all[i].*value), {{"db", databases[i].name}});
+  };
+  for (const Listed& gauge : gauges) {
+    out.gauge(gauge.name, gauge.help);
+    samples(gauge.value);
+  }
+  for (const Listed& counter : counters) {
+    out.counter(counter.name, counter.help);
+    samples(counter.value);
+  }
+  out.gauge("ouro_storage_pressure_ratio",
+            "How near the engine is to refusing writes; 1: it does.");
+  for (const Instruments::Database& database : databases)
+    out.sample(database.db.pressure().permille / 1000.0, {{"db", database.name}});
+}
+
+}  // namespace ouro::api

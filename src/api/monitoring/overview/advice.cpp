@@ -1,0 +1,217 @@
+#include "api/monitoring/overview/advice.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration silent_long = 10min;
+constexpr Duration hint_old = 1h;
+constexpr Duration clock_off = 500ms;
+constexpr double disk_low = 0.15, disk_nearly_full = 0.05;
+constexpr double load_high = 1.25, load_low = 0.75;
+
+/// "4 s", "12 min", "3 h", "2 days"
+std::string words(Duration time) {
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time).count();
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  if (seconds < 7200) return fmt::format("{} min", seconds / 60);
+  if (seconds < 48 * 3600) return fmt::format("{} h", seconds / 3600);
+  return fmt::format("{} days", seconds / 86400);
+}
+
+/// What most clocks say, as this node's is ahead of it or behind: it may be the one that is off.
+Duration usual_clock(const std::vector<NodeSituation>& nodes) {
+  std::vector<Duration> clocks;
+  for (const NodeSituation& node : nodes)
+    if (node.clock_ahead) clocks.push_back(*node.clock_ahead);
+  if (clocks.empty()) return {};
+  const auto middle = clocks.begin() + static_cast<std::ptrdiff_t>((clocks.size() - 1) / 2);
+  std::ranges::nth_element(clocks, middle);
+  return *middle;
+}
+
+class Rules {
+ public:
+  explicit Rules(const Situation& situation)
+      : now_(situation), usual_clock_(usual_clock(situation.nodes)) {}
+
+  std::vector<Advice> apply() && {
+    arcs();
+    metadata();
+    for (const NodeSituation& node : now_.nodes) {
+      presence(node);
+      storage(node);
+      clock(node);
+      load(node);
+    }
+    hints();
+    versions();
+    topology();
+    std::ranges::stable_sort(found_, std::ranges::greater{}, &Advice::severity);
+    return std::move(found_);
+  }
+
+ private:
+  void say(Severity severity, std::string code, std::string text, std::string fix) {
+    found_.push_back({severity, std::move(code), std::move(text), std::move(fix)});
+  }
+
+  void arcs() {
+    if (now_.arcs.unavailable == 0) return;
+    say(Severity::critical, "arcs_unavailable",
+        fmt::format(
+            "{} of {} arcs have lost most of their replicas: what lies there can neither be "
+            "read nor written by a majority",
+            now_.arcs.unavailable, now_.arcs.total),
+        "ouro cluster status");
+  }
+
+  void metadata() {
+    if (now_.has_leader) return;
+    say(Severity::warning, "no_leader",
+        "the metadata group has no leader: data is served, but members and buckets cannot change",
+        "ouro cluster status");
+  }
+
+  void presence(const NodeSituation& node) {
+    if (node.silent_for && *node.silent_for >= silent_long) {
+      say(Severity::warning, "node_silent",
+          fmt::format("{} has been silent for {}: start it again, or have another node take its "
+                      "place",
+                      node.name, words(*node.silent_for)),
+          fmt::format("ouro cluster replace {} --with NEW_NODE", node.name));
+    } else if (node.silent_for) {
+      say(Severity::warning, "node_down",
+          fmt::format("{} does not answer, since {}: others keep its writes for it", node.name,
+                      words(*node.silent_for)),
+          "ouro cluster status");
+    } else if (node.slow) {
+      say(Severity::info, "node_slow", fmt::format("{} answers slowly", node.name),
+          "ouro cluster status");
+    }
+  }
+
+  void storage(const NodeSituation& node) {
+    if (!node.storage_problem.empty())
+      say(Severity::critical, "storage_failed",
+          fmt::format("{} takes no writes: {}", node.name, node.storage_problem),
+          fmt::format("ouro cluster replace {} --with NEW_NODE", node.name));
+    if (node.disk_free >= disk_low) return;
+    const bool urgent = node.disk_free < disk_nearly_full;
+    say(urgent ? Severity::critical : Severity::warning, "disk_low",
+        fmt::format(
+            "{} has {:.0f} % of its disk left: make room, add a node, or give it less weight",
+            node.name, node.disk_free * 100),
+        fmt::format("ouro cluster weight {} WEIGHT", node.name));
+  }
+
+  void clock(const NodeSituation& node) {
+    if (!node.clock_ahead) return;
+    const Duration ahead = *node.clock_ahead - usual_clock_;
+    const Duration off = std::chrono::abs(ahead);
+    if (off < clock_off) return;
+    say(Severity::warning, "clock_skew",
+        fmt::format("the clock of {} is {:.1f} s {}: \"last write wins\" and expiry go by it",
+                    node.name, std::chrono::duration<double>(off).count(),
+                    ahead > 0ns ? "ahead" : "behind"),
+        "timedatectl set-ntp true");
+  }
+
+  // While a change runs the shares are on their way to where they should be.
+  void load(const NodeSituation& node) {
+    if (now_.changing || now_.staged > 0 || node.status != "active") return;
+    if (node.load >= load_low && node.load <= load_high) return;
+    say(Severity::info, "unbalanced",
+        fmt::format("{} has {:.0f} % of the arcs that its weight asks for", node.name,
+                    node.load * 100),
+        "ouro cluster plan");
+  }
+
+  void hints() {
+    if (now_.dropped_hints > 0)
+      say(Severity::warning, "hints_dropped",
+          fmt::format("{} writes kept for absent nodes were given up, for too many waited: "
+                      "anti-entropy will bring them",
+                      now_.dropped_hints),
+          "ouro repair run");
+    if (now_.hints == 0) return;
+    if (now_.hints_paused)
+      say(Severity::warning, "hints_paused",
+          fmt::format("{} writes wait for their nodes, and their delivery is paused", now_.hints),
+          "ouro hints resume");
+    else if (now_.oldest_hint >= hint_old)
+      say(Severity::warning, "hints_old",
+          fmt::format("writes have waited for their node for {}", words(now_.oldest_hint)),
+          "ouro hints list");
+  }
+
+  void versions() {
+    std::map<std::string, std::string> node_of;
+    for (const NodeSituation& node : now_.nodes)
+      if (!node.version.empty()) node_of.try_emplace(node.version, node.name);
+    if (node_of.size() < 2) return;
+    std::string list;
+    for (const auto& [version, node] : node_of)
+      list += fmt::format("{}{} on {}", list.empty() ? "" : ", ", version, node);
+    say(Severity::info, "versions_differ",
+        fmt::format("the nodes run different versions ({}): finish the upgrade", list),
+        "ouro version");
+  }
+
+  void topology() {
+    if (now_.staged > 0 && !now_.changing)
+      say(Severity::info, "plan_waits",
+          fmt::format("{} staged change{} for you to look at the plan and commit it", now_.staged,
+                      now_.staged == 1 ? " waits" : "s wait"),
+          "ouro cluster plan");
+    const auto members = static_cast<std::size_t>(
+        std::ranges::count(now_.nodes, std::string("active"), &NodeSituation::status));
+    if (members < now_.replicas)
+      say(Severity::info, "few_nodes",
+          fmt::format("there are {} nodes for {} replicas: a node more makes the data safer",
+                      members, now_.replicas),
+          "ouro serve --join HOST:PORT");
+  }
+
+  const Situation& now_;
+  const Duration usual_clock_;
+  std::vector<Advice> found_;
+};
+
+}  // namespace
+
+std::string_view name(Severity severity) {
+  switch (severity) {
+    case Severity::info:
+      return "info";
+    case Severity::warning:
+      return "warning";
+    case Severity::critical:
+      break;
+  }
+  return "critical";
+}
+
+std::vector<Advice> advise(const Situation& situation) { return Rules(situation).apply(); }
+
+Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
+  const ArcHealth& arcs = situation.arcs;
+  const bool urgent = !advice.empty() && advice.front().severity > Severity::info;
+  if (urgent && advice.front().severity == Severity::critical)
+    return {"critical", advice.front().text + "."};
+  if (arcs.quorum > 0)
+    return {"degraded", fmt::format("{} of {} arcs miss a replica; reads and writes go on.",
+                                    arcs.quorum, arcs.total)};
+  if (urgent) return {"degraded", advice.front().text + "."};
+  return {"healthy", fmt::format("All {} arcs have all their replicas.", arcs.total)};
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,63 @@
+// What is wrong with the cluster, and which command mends it?
+//
+// Pure: a set of rules over what is known, each tested with literals. The dashboard, the command
+// line and the alerts all tell these.
+#pragma once
+
+#include "api/monitoring/overview/arc_health.hpp"
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+enum class Severity : std::uint8_t { info, warning, critical };
+std::string_view name(Severity severity);
+
+struct Advice {
+  Severity severity = Severity::info;
+  std::string code;  ///< Never changes its meaning.
+  std::string text;  ///< A sentence.
+  std::string fix;   ///< A command line that mends it or shows more.
+};
+
+/// What is known of one member. What is not known is absent, and no rule speaks of it.
+struct NodeSituation {
+  std::string name;
+  std::string status = "active";          ///< As the metadata has it.
+  std::optional<Duration> silent_for{};   ///< Nobody hears of it, for so long.
+  bool slow = false;                      ///< It lives, but answers late.
+  std::string version{};                  ///< Empty: it did not answer.
+  double disk_free = 1;                   ///< A share of the disk.
+  std::string storage_problem{};          ///< Why its engine takes no writes.
+  std::optional<Duration> clock_ahead{};  ///< Of this node's clock; negative: behind.
+  double load = 1;                        ///< Its arcs, as a share of what its weight deserves.
+};
+
+struct Situation {
+  std::vector<NodeSituation> nodes;
+  ArcHealth arcs;
+  unsigned replicas = 3;  ///< N of buckets by default.
+  std::uint64_t hints = 0;
+  Duration oldest_hint{};
+  bool hints_paused = false;
+  std::uint64_t dropped_hints = 0;  ///< Within the last minutes.
+  std::size_t staged = 0;           ///< Actions that wait for a plan.
+  bool changing = false;            ///< A change of topology runs.
+  bool has_leader = true;           ///< Of the metadata.
+};
+
+/// The most urgent first.
+std::vector<Advice> advise(const Situation& situation);
+
+struct Verdict {
+  std::string status;  ///< "healthy", "degraded" or "critical"
+  std::string sentence;
+};
+/// The one thing to know first. `advice` is that of the situation.
+Verdict judge(const Situation& situation, const std::vector<Advice>& advice);
+
+}  // namespace ouro::api

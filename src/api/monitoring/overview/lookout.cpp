@@ -1,0 +1,27 @@
+#include "api/monitoring/overview/lookout.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+
+Task<OverviewParts> Lookout::look() const {
+  OverviewParts parts;
+  DocumentRequest request{"vitals"};
+  parts.vitals = co_await documents_.of_all(std::move(request));
+  const raft::GroupStatus group = co_await instruments_.administration.group();
+  parts.leader = group.leader;
+  parts.view = instruments_.metadata.view();
+  parts.state = instruments_.administration.state();
+  parts.liveness = instruments_.administration.liveness();
+  parts.self = instruments_.self;
+  parts.now = loop_.clock().now();
+  parts.wall = loop_.clock().wall();
+  parts.reachable = [this](NodeId node) {
+    return node == instruments_.self || loop_.peers().reachable(node);
+  };
+  co_return parts;
+}
+
+}  // namespace ouro::api

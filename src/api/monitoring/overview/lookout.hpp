@@ -1,0 +1,28 @@
+// Where one sees the whole cluster from.
+#pragma once
+
+#include "api/monitoring/documents/node_documents.hpp"
+#include "api/monitoring/overview/overview_json.hpp"
+#include "api/monitoring/vitals/instruments.hpp"
+#include "runtime/world.hpp"
+
+#include <string>
+
+namespace ouro::api {
+
+/// For use on its loop; borrows its parts.
+class Lookout {
+ public:
+  Lookout(const Instruments& instruments, const NodeDocuments& documents, Loop& loop)
+      : instruments_(instruments), documents_(documents), loop_(loop) {}
+
+  /// Asks all members, for NodeDocuments::peer_time at most.
+  Task<OverviewParts> look() const;
+
+ private:
+  const Instruments& instruments_;
+  const NodeDocuments& documents_;
+  Loop& loop_;
+};
+
+}  // namespace ouro::api

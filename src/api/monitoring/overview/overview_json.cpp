@@ -1,0 +1,212 @@
+#include "api/monitoring/overview/overview_json.hpp"
+
+#include "api/http/json_parts.hpp"
+#include "api/http/text.hpp"
+#include "api/monitoring/overview/advice.hpp"
+#include "cluster/state/arc_lists.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <map>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+constexpr std::array told_by_node{"version", "uptime", "ops",       "latency_us", "disk",
+                                  "memory",  "hints",  "transfers", "loop_lag_us"};
+
+/// A number somewhere in a node's answer; 0 if it is not there.
+double number_at(const Json& object, std::string_view member, std::string_view part = {}) {
+  const auto found = object.find(std::string(member));
+  if (found == object.end()) return 0;
+  if (!part.empty()) return found->is_object() ? number_at(*found, part) : 0;
+  return found->is_number() ? found->get<double>() : 0;
+}
+
+std::string text_at(const Json& object, const char* member) {
+  const auto found = object.find(member);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+std::string_view word(cluster::swim::State state) {
+  return state == cluster::swim::State::alive     ? "alive"
+         : state == cluster::swim::State::suspect ? "suspect"
+                                                  : "dead";
+}
+
+/// Builds the document node by node, and what is to be judged along with it.
+class Overview {
+ public:
+  explicit Overview(const OverviewParts& parts) : parts_(parts) {
+    for (const cluster::Node& node : parts.view->nodes()) all_weight_ += node.weight;
+  }
+
+  std::string build() && {
+    Json nodes = Json::array();
+    for (const cluster::Node& node : parts_.view->nodes()) nodes.push_back(entry(node));
+    const auto up = [this](NodeId node) { return is_up(node); };
+    now_.replicas = parts_.view->defaults().n;
+    now_.arcs = arc_health(*parts_.view, now_.replicas, up);
+    now_.staged = parts_.state->staged.size();
+    now_.changing = parts_.state->change.has_value();
+    now_.has_leader = parts_.leader != NodeId{};
+
+    const std::vector<Advice> advice = advise(now_);
+    const Verdict verdict = judge(now_, advice);
+    const cluster::Node* const self = parts_.view->node(parts_.self);
+    return dump_json(Json{{"cluster", hex16(parts_.view->cluster())},
+                          {"self", self != nullptr ? self->name : ""},
+                          {"epoch", parts_.view->epoch()},
+                          {"as_of", rfc3339(parts_.wall)},
+                          {"health", {{"status", verdict.status}, {"sentence", verdict.sentence}}},
+                          {"arcs",
+                           {{"total", now_.arcs.total},
+                            {"full", now_.arcs.full},
+                            {"quorum", now_.arcs.quorum},
+                            {"unavailable", now_.arcs.unavailable}}},
+                          {"nodes", std::move(nodes)},
+                          {"hints", hints()},
+                          {"transfers", transfers()},
+                          {"advice", advice_entries(advice)}});
+  }
+
+ private:
+  const cluster::MemberLiveness* seen(NodeId node) const {
+    return node == parts_.self ? nullptr : parts_.liveness->find(node);
+  }
+
+  bool is_up(NodeId node) const {
+    if (node == parts_.self) return true;
+    const cluster::MemberLiveness* const liveness = seen(node);
+    return parts_.reachable(node) &&
+           (liveness == nullptr || liveness->state != cluster::swim::State::dead);
+  }
+
+  Json entry(const cluster::Node& node) {
+    NodeSituation situation;
+    situation.name = node.name;
+    const auto status = cluster::status(*parts_.state, node.id);
+    if (status) situation.status = cluster::name(*status);
+    const cluster::MemberLiveness* const liveness = seen(node.id);
+    const bool self = node.id == parts_.self;
+    const auto state = liveness != nullptr ? liveness->state : cluster::swim::State::alive;
+    situation.slow = self ? parts_.liveness->local_health > 0 : liveness && liveness->degraded();
+    if (!is_up(node.id))
+      situation.silent_for =
+          state == cluster::swim::State::alive ? Duration(0) : parts_.now - liveness->since;
+    const std::size_t arcs = parts_.view->ring().arcs_of(node.id).size();
+    const double share = static_cast<double>(arcs) / parts_.view->ring().arc_count();
+    situation.load = node.weight > 0 ? share * static_cast<double>(all_weight_) / node.weight : 1;
+
+    Json entry{{"name", node.name},
+               {"id", to_integer(node.id)},
+               {"http", "http://" + address_text(node.host, node.http_port)},
+               {"zone", node.zone},
+               {"weight", node.weight},
+               {"status", situation.status},
+               {"state", word(state)},
+               {"degraded", situation.slow},
+               {"reachable", self || parts_.reachable(node.id)},
+               {"share", share},
+               {"arcs", arcs}};
+    add_vitals(entry, situation);
+    now_.nodes.push_back(std::move(situation));
+    return entry;
+  }
+
+  void add_vitals(Json& entry, NodeSituation& situation) {
+    const auto told = std::ranges::find(parts_.vitals, situation.name, &NodeDocument::node);
+    Json vitals;
+    std::string error = "it was not asked";
+    if (told != parts_.vitals.end()) {
+      error = told->error;
+      if (error.empty()) vitals = Json::parse(told->text, nullptr, false);
+    }
+    const bool stale = !vitals.is_object();
+    entry["stale"] = stale;
+    if (stale) entry["error"] = error.empty() ? "its answer is damaged" : error;
+    for (const char* member : told_by_node)
+      entry[member] = !stale && vitals.contains(member) ? vitals[member] : Json();
+    if (stale) return;
+    situation.version = text_at(vitals, "version");
+    situation.storage_problem = text_at(vitals, "storage_problem");
+    situation.clock_ahead = told->clock_ahead;
+    if (const double total = number_at(vitals, "disk", "total"); total > 0)
+      situation.disk_free = number_at(vitals, "disk", "free") / total;
+    transferred_ += static_cast<std::uint64_t>(number_at(vitals, "transfers", "bytes"));
+    if (const auto hints = vitals.find("hints"); hints != vitals.end()) add_hints(*hints);
+  }
+
+  void add_hints(const Json& hints) {
+    if (!hints.is_object()) return;
+    now_.hints += static_cast<std::uint64_t>(number_at(hints, "count"));
+    now_.dropped_hints += static_cast<std::uint64_t>(number_at(hints, "dropped"));
+    hint_bytes_ += static_cast<std::uint64_t>(number_at(hints, "bytes"));
+    now_.hints_paused = now_.hints_paused || hints.value("paused", Json(false)) == true;
+    const auto oldest = std::chrono::duration_cast<Duration>(
+        std::chrono::duration<double>(number_at(hints, "oldest_seconds")));
+    now_.oldest_hint = std::max(now_.oldest_hint, oldest);
+    if (!hints.contains("targets") || !hints["targets"].is_object()) return;
+    for (const auto& [name, target] : hints["targets"].items()) {
+      if (!target.is_object()) continue;
+      HintTarget& sum = targets_[name];
+      sum.count += static_cast<std::uint64_t>(number_at(target, "count"));
+      sum.bytes += static_cast<std::uint64_t>(number_at(target, "bytes"));
+    }
+  }
+
+  Json hints() const {
+    Json targets = Json::object();
+    for (const auto& [name, target] : targets_)
+      targets[name] = {{"count", target.count}, {"bytes", target.bytes}};
+    return {{"count", now_.hints},
+            {"bytes", hint_bytes_},
+            {"oldest_seconds", std::chrono::duration<double>(now_.oldest_hint).count()},
+            {"targets", std::move(targets)}};
+  }
+
+  // As long again, for each arc that is left, as those took that are done.
+  Json transfers() const {
+    std::size_t left = 0, done = 0;
+    Json remaining;
+    if (parts_.state->change) {
+      const cluster::Progress progress =
+          cluster::progress(*parts_.state, cluster::ArcLists(*parts_.state));
+      done = progress.after;
+      left = progress.before + progress.write_both + progress.read_new;
+      const WallTime began = std::min(parts_.wall, parts_.state->change->origin.wall_us);
+      const double passed = static_cast<double>(parts_.wall - began) / 1e6;
+      if (done > 0) remaining = passed * static_cast<double>(left) / static_cast<double>(done);
+    }
+    return {{"arcs", left}, {"bytes", transferred_}, {"remaining_seconds", std::move(remaining)}};
+  }
+
+  static Json advice_entries(const std::vector<Advice>& advice) {
+    Json entries = Json::array();
+    for (const Advice& one : advice)
+      entries.push_back({{"severity", name(one.severity)},
+                         {"code", one.code},
+                         {"text", one.text},
+                         {"fix", one.fix}});
+    return entries;
+  }
+
+  struct HintTarget {
+    std::uint64_t count = 0, bytes = 0;
+  };
+
+  const OverviewParts& parts_;
+  std::uint64_t all_weight_ = 0;
+  Situation now_;
+  std::uint64_t hint_bytes_ = 0;
+  std::uint64_t transferred_ = 0;
+  std::map<std::string, HintTarget> targets_;
+};
+
+}  // namespace
+
+std::string overview_json(const OverviewParts& parts) { return Overview(parts).build(); }
+
+}  // namespace ouro::api

@@ -1,0 +1,30 @@
+// What does the whole cluster look like at one glance?
+//
+// Pure: what one node knows, and what the others told it, become the document of /v1/overview.
+#pragma once
+
+#include "api/http/json.hpp"
+#include "api/monitoring/documents/document.hpp"
+#include "cluster/administration.hpp"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+struct OverviewParts {
+  std::shared_ptr<const cluster::View> view;
+  std::shared_ptr<const cluster::State> state;
+  std::shared_ptr<const cluster::LivenessView> liveness;
+  NodeId leader{};  ///< Of the metadata group; 0: none is known.
+  NodeId self{};
+  Instant now;
+  WallTime wall = 0;                 ///< The same moment.
+  std::vector<NodeDocument> vitals;  ///< Of all members.
+  Reachable reachable;
+};
+
+std::string overview_json(const OverviewParts& parts);
+
+}  // namespace ouro::api

@@ -1,0 +1,37 @@
+// What can a node read off itself, from any of its threads?
+#pragma once
+
+#include "base/node_id.hpp"
+#include "cluster/administration.hpp"
+#include "cluster/state/view.hpp"
+#include "engine/db.hpp"
+#include "kv/flow/statistics.hpp"
+#include "runtime/resources.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// Never changes once the node serves; all of it outlives whoever reads it.
+struct Instruments {
+  struct Database {
+    std::string name;  ///< "data" or "meta".
+    const engine::Db& db;
+  };
+
+  NodeId self{};
+  std::function<Resources()> resources;  ///< Any thread.
+  std::size_t memory_budget = 0;         ///< Bytes, of the data engine.
+  const cluster::Metadata& metadata;
+  cluster::Administration& administration;
+  std::vector<Database> databases{};
+  // Of each data loop:
+  std::vector<const kv::Statistics*> statistics{};
+  std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
+};
+
+}  // namespace ouro::api

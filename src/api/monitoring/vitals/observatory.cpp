@@ -1,0 +1,63 @@
+#include "api/monitoring/vitals/observatory.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration interval = 1s;
+
+}  // namespace
+
+Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
+                         NodeDocuments& documents, std::string run)
+    : instruments_(std::move(instruments)),
+      loop_(loop),
+      recorder_(instruments_, loop, documents),
+      clocks_(documents),
+      metrics_(instruments_, recorder_, clocks_, std::move(traffic)),
+      hub_(instruments_, documents, recorder_, loop, std::move(run)),
+      timer_(loop.clock().make_timer()),
+      nursery_(loop.executor(), loop.clock()) {}
+
+void Observatory::start() { nursery_.spawn(run()); }
+
+Task<void> Observatory::run() {
+  Instant due = loop_.clock().now();
+  Instant clocks_due = due;
+  while (!closing_) {
+    co_await recorder_.tick();
+    co_await hub_.tick();
+    if (loop_.clock().now() >= clocks_due) {
+      // At the beginning they come one by one.
+      const bool all = clocks_.offsets()->size() == instruments_.metadata.view()->nodes().size();
+      clocks_due = loop_.clock().now() + (all ? ClockWatch::interval : interval);
+      nursery_.spawn(clocks_.look());
+    }
+    due = std::max(due + interval, loop_.clock().now());
+    if (!closing_) co_await timer_->wait_until(due);
+  }
+}
+
+Task<void> Observatory::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await nursery_.close();
+}
+
+HealthSigns Observatory::signs(Instant now) const {
+  HealthSigns signs;
+  for (const std::atomic<Instant>* pulse : instruments_.pulses)
+    signs.silent_loops.push_back(std::chrono::duration<double>(now - pulse->load()).count());
+  signs.knows_cluster = instruments_.metadata.view() != nullptr;
+  signs.storage_problem = recorder_.vitals()->storage_problem;
+  return signs;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,48 @@
+// All that a node has to look at itself and at the cluster with.
+#pragma once
+
+#include "api/http/health.hpp"
+#include "api/monitoring/events/event_hub.hpp"
+#include "api/monitoring/metrics/metrics.hpp"
+#include "api/monitoring/vitals/clock_watch.hpp"
+#include "api/monitoring/vitals/instruments.hpp"
+#include "api/monitoring/vitals/recorder.hpp"
+#include "runtime/nursery.hpp"
+
+#include <memory>
+#include <string>
+
+namespace ouro::api {
+
+/// One of a node. Built before its loops serve; begins its work with start(), on the loop that it
+/// was given; what may be used from other loops says so.
+class Observatory {
+ public:
+  /// `documents` are those of `loop`. `run` names this run of this node in ids of events.
+  Observatory(Instruments instruments, Traffic traffic, Loop& loop, NodeDocuments& documents,
+              std::string run);
+
+  void start();
+  Task<void> close();
+
+  // From any loop:
+  const Instruments& instruments() const { return instruments_; }
+  const Metrics& metrics() const { return metrics_; }
+  EventHub& events() { return hub_; }
+  HealthSigns signs(Instant now) const;
+
+ private:
+  Task<void> run();
+
+  const Instruments instruments_;
+  Loop& loop_;
+  Recorder recorder_;
+  ClockWatch clocks_;
+  Metrics metrics_;
+  EventHub hub_;
+  std::unique_ptr<Timer> timer_;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::api

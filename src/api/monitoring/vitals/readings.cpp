@@ -1,0 +1,66 @@
+#include "api/monitoring/vitals/readings.hpp"
+
+#include <chrono>
+
+namespace ouro::api {
+namespace {
+
+using kv::Ended;
+using kv::Operation;
+
+constexpr std::array operations{Operation::get, Operation::put, Operation::remove, Operation::scan};
+
+double seconds_between(const Readings& from, const Readings& to) {
+  return std::chrono::duration<double>(to.at - from.at).count();
+}
+
+double microseconds(std::uint64_t nanoseconds) { return static_cast<double>(nanoseconds) / 1000; }
+
+void add(Readings& sum, const kv::Statistics& loop) {
+  for (const Operation operation : operations) {
+    sum.latency[operation] += loop.latency[operation][kv::Stage::coordinate].counts();
+    for (const Ended ended : {Ended::unavailable, Ended::timeout, Ended::overloaded, Ended::failed})
+      sum.failures += loop.operations[operation][ended].value();
+    sum.indeterminate += loop.indeterminate[operation].value();
+  }
+  sum.loop_lag += loop.loop_lag.counts();
+  for (std::size_t i = 0; i < loop.refusals.size; ++i)
+    sum.refusals += loop.refusals[static_cast<kv::Refusal>(i)].value();
+  sum.siblings += loop.siblings_created.value();
+  for (std::size_t i = 0; i < loop.read_repairs.size; ++i)
+    sum.read_repairs += loop.read_repairs[static_cast<kv::RepairReason>(i)].value();
+  sum.hints_stored += loop.hints_stored.value();
+  for (std::size_t i = 0; i < loop.hints_dropped.size; ++i)
+    sum.hints_dropped += loop.hints_dropped[static_cast<kv::HintDrop>(i)].value();
+}
+
+}  // namespace
+
+Readings take_readings(const std::vector<const kv::Statistics*>& loops, Instant now) {
+  Readings sum;
+  sum.at = now;
+  for (const kv::Statistics* loop : loops) add(sum, *loop);
+  return sum;
+}
+
+Speed speed_of(const Readings& from, const Readings& to, Operation operation) {
+  const HistogramCounts counts = to.latency[operation].since(from.latency[operation]);
+  const double seconds = seconds_between(from, to);
+  Speed speed;
+  if (seconds > 0) speed.per_second = static_cast<double>(counts.total()) / seconds;
+  speed.p50_us = microseconds(counts.percentile(0.5));
+  speed.p99_us = microseconds(counts.percentile(0.99));
+  speed.p999_us = microseconds(counts.percentile(0.999));
+  return speed;
+}
+
+double rate_of(const Readings& from, const Readings& to, std::uint64_t Readings::*count) {
+  const double seconds = seconds_between(from, to);
+  return seconds > 0 ? static_cast<double>(to.*count - from.*count) / seconds : 0;
+}
+
+double loop_lag_us(const Readings& from, const Readings& to) {
+  return microseconds(to.loop_lag.since(from.loop_lag).percentile(1));
+}
+
+}  // namespace ouro::api

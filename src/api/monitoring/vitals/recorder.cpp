@@ -1,0 +1,125 @@
+#include "api/monitoring/vitals/recorder.hpp"
+
+#include "api/http/version.hpp"
+#include "api/monitoring/vitals/vitals_json.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using kv::Operation;
+
+constexpr std::uint64_t minute = 60;
+constexpr std::size_t minutes = 10;
+constexpr unsigned full = 1000;
+
+}  // namespace
+
+Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents)
+    : instruments_(instruments), loop_(loop), documents_(documents) {
+  published_.publish(std::make_shared<const Vitals>());
+  documents.provide("vitals",
+                    [this](DocumentRequest request) { return tell_vitals(std::move(request)); });
+  documents.provide("history",
+                    [this](DocumentRequest request) { return tell_history(std::move(request)); });
+}
+
+Task<void> Recorder::tick() {
+  readings_.push_back(take_readings(instruments_.statistics, loop_.clock().now()));
+  if (readings_.size() > window + 1) readings_.pop_front();
+  const std::vector<cluster::IncomingArc> incoming =
+      co_await instruments_.administration.incoming();
+  DocumentRequest hints{"hints"};
+  const Result<std::string> owed = co_await documents_.own(std::move(hints));
+
+  const Readings &from = readings_.front(), &to = readings_.back();
+  vitals_.version = version();
+  vitals_.now = loop_.clock().wall();
+  for (const Operation operation :
+       {Operation::get, Operation::put, Operation::remove, Operation::scan})
+    vitals_.speed[operation] = speed_of(from, to, operation);
+  take_resources();
+  vitals_.memory_budget = instruments_.memory_budget;
+  vitals_.loop_lag_us = loop_lag_us(from, to);
+  vitals_.hints = owed ? parse_hints(*owed) : HintsOwed();
+  vitals_.transfers = incoming.size();
+  vitals_.transferred = 0;
+  for (const cluster::IncomingArc& arc : incoming) vitals_.transferred += arc.bytes;
+  look_at_storage();
+  note_dropped_hints();
+  add_row();
+  ++ticks_;
+  published_.publish(std::make_shared<const Vitals>(vitals_));
+}
+
+void Recorder::take_resources() {
+  const double before = vitals_.resources.cpu_seconds;
+  vitals_.resources = instruments_.resources();
+  if (readings_.size() < 2) return;
+  const Duration passed = readings_.back().at - readings_[readings_.size() - 2].at;
+  const double seconds = std::chrono::duration<double>(passed).count();
+  if (seconds > 0) cores_used_ = (vitals_.resources.cpu_seconds - before) / seconds;
+}
+
+void Recorder::look_at_storage() {
+  std::string problem;
+  for (const Instruments::Database& database : instruments_.databases) {
+    const engine::Pressure pressure = database.db.pressure();
+    if (pressure.permille >= full) problem = pressure.reason;
+  }
+  // Full memtables are written out within a moment: that is load, not a problem.
+  full_ticks_ = problem.empty() ? 0 : full_ticks_ + 1;
+  vitals_.storage_problem = full_ticks_ >= window ? problem : std::string();
+}
+
+void Recorder::note_dropped_hints() {
+  const std::uint64_t dropped = readings_.back().hints_dropped;
+  if (ticks_ % minute == 0) dropped_.push_back(dropped);
+  if (dropped_.size() > minutes) dropped_.pop_front();
+  vitals_.hints_dropped = dropped - dropped_.front();
+}
+
+void Recorder::add_row() {
+  const Readings& to = readings_.back();
+  const Readings& from = readings_.size() > 1 ? readings_[readings_.size() - 2] : to;
+  const auto rate = [&](std::uint64_t Readings::*count) { return rate_of(from, to, count); };
+  Row row;
+  row[Series::get] = speed_of(from, to, Operation::get).per_second;
+  row[Series::put] = speed_of(from, to, Operation::put).per_second;
+  row[Series::del] = speed_of(from, to, Operation::remove).per_second;
+  row[Series::scan] = speed_of(from, to, Operation::scan).per_second;
+  const Speed &get = vitals_.speed[Operation::get], &put = vitals_.speed[Operation::put];
+  row[Series::get_p50_us] = get.p50_us;
+  row[Series::get_p99_us] = get.p99_us;
+  row[Series::get_p999_us] = get.p999_us;
+  row[Series::put_p50_us] = put.p50_us;
+  row[Series::put_p99_us] = put.p99_us;
+  row[Series::put_p999_us] = put.p999_us;
+  row[Series::failures] = rate(&Readings::failures);
+  row[Series::indeterminate] = rate(&Readings::indeterminate);
+  row[Series::refusals] = rate(&Readings::refusals);
+  row[Series::siblings] = rate(&Readings::siblings);
+  row[Series::read_repairs] = rate(&Readings::read_repairs);
+  row[Series::hints_stored] = rate(&Readings::hints_stored);
+  row[Series::hints] = static_cast<double>(vitals_.hints.count);
+  row[Series::hints_bytes] = static_cast<double>(vitals_.hints.bytes);
+  row[Series::transfers] = static_cast<double>(vitals_.transfers);
+  row[Series::disk_free] = static_cast<double>(vitals_.resources.disk_free);
+  row[Series::resident] = static_cast<double>(vitals_.resources.resident);
+  row[Series::cpu] = cores_used_;
+  row[Series::loop_lag_us] = vitals_.loop_lag_us;
+  vitals_.row = row;
+  history_.add(vitals_.now / 1'000'000, row);
+}
+
+Task<std::string> Recorder::tell_vitals(DocumentRequest) const { co_return vitals_json(vitals_); }
+
+Task<std::string> Recorder::tell_history(DocumentRequest request) const {
+  const std::uint64_t step = request.parameter("step") == "10" ? History::coarse_step : 1;
+  co_return history_json(history_, step, request.parameter("series"));
+}
+
+}  // namespace ouro::api

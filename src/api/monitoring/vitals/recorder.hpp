@@ -1,0 +1,52 @@
+// A node's look at itself, once a second.
+#pragma once
+
+#include "api/monitoring/documents/node_documents.hpp"
+#include "api/monitoring/vitals/history.hpp"
+#include "api/monitoring/vitals/instruments.hpp"
+#include "api/monitoring/vitals/vitals.hpp"
+#include "base/published.hpp"
+
+#include <deque>
+#include <memory>
+#include <string>
+
+namespace ouro::api {
+
+/// Lives on one data loop of the node. Borrows its parts.
+class Recorder {
+ public:
+  /// Latencies and rates are of so many seconds.
+  static constexpr std::size_t window = 5;
+
+  /// Provides the documents "vitals" and "history".
+  Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents);
+
+  /// To be awaited once a second.
+  Task<void> tick();
+
+  /// Any thread; never null.
+  std::shared_ptr<const Vitals> vitals() const { return published_.share(); }
+
+ private:
+  Task<std::string> tell_vitals(DocumentRequest request) const;
+  Task<std::string> tell_history(DocumentRequest request) const;
+  void take_resources();
+  void look_at_storage();
+  void note_dropped_hints();
+  void add_row();
+
+  const Instruments& instruments_;
+  Loop& loop_;
+  NodeDocuments& documents_;
+  std::deque<Readings> readings_;      // of the last seconds, the newest last
+  std::deque<std::uint64_t> dropped_;  // hints, all told, at the ends of the last minutes
+  std::uint64_t ticks_ = 0;
+  double cores_used_ = 0;
+  std::size_t full_ticks_ = 0;  // for so long no writes were taken
+  Vitals vitals_;
+  Published<Vitals> published_;
+  History history_;
+};
+
+}  // namespace ouro::api

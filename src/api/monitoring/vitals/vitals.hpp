@@ -1,0 +1,42 @@
+// How is this node?
+#pragma once
+
+#include "api/monitoring/vitals/history.hpp"
+#include "api/monitoring/vitals/readings.hpp"
+#include "runtime/resources.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace ouro::api {
+
+/// Writes that this node keeps for others.
+struct HintsOwed {
+  struct Target {
+    std::uint64_t count = 0, bytes = 0;
+  };
+  std::uint64_t count = 0, bytes = 0;
+  double oldest_seconds = 0;
+  bool paused = false;
+  std::map<std::string, Target> targets;  ///< By name.
+};
+
+/// Of the last seconds.
+struct Vitals {
+  std::string version;
+  WallTime now = 0;
+  kv::By<kv::Operation, Speed> speed{};
+  Resources resources;
+  std::size_t memory_budget = 0;
+  double loop_lag_us = 0;
+  HintsOwed hints;
+  std::uint64_t hints_dropped = 0;  ///< Within the last ten minutes.
+  std::uint64_t transfers = 0;      ///< Arcs on their way to this node,
+  std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
+  std::string storage_problem;      ///< Why no writes are taken; empty: they are.
+  Row row;                          ///< The same for the history and its charts.
+};
+
+}  // namespace ouro::api

@@ -1,0 +1,118 @@
+#include "api/monitoring/vitals/vitals_json.hpp"
+
+#include "api/http/json_parts.hpp"
+
+#include <cmath>
+
+namespace ouro::api {
+namespace {
+
+using kv::Operation;
+
+// Three digits are more than anybody reads, and make rows short.
+Json short_number(double value) {
+  const double rounded = value < 1e6 ? std::round(value * 10) / 10 : std::round(value);
+  if (rounded == std::floor(rounded)) return static_cast<std::int64_t>(rounded);
+  return rounded;
+}
+
+Json latency_entry(const Speed& speed) {
+  return {{"p50", short_number(speed.p50_us)},
+          {"p99", short_number(speed.p99_us)},
+          {"p999", short_number(speed.p999_us)}};
+}
+
+Json hints_entry(const Vitals& vitals) {
+  const HintsOwed& hints = vitals.hints;
+  Json targets = Json::object();
+  for (const auto& [name, target] : hints.targets)
+    targets[name] = {{"count", target.count}, {"bytes", target.bytes}};
+  return {{"count", hints.count},
+          {"bytes", hints.bytes},
+          {"oldest_seconds", hints.oldest_seconds},
+          {"paused", hints.paused},
+          {"dropped", vitals.hints_dropped},
+          {"targets", std::move(targets)}};
+}
+
+bool is_wanted(const std::string& list, std::string_view name) {
+  const std::string padded = "," + list + ",";
+  return list.empty() || padded.find("," + std::string(name) + ",") != padded.npos;
+}
+
+template <class Value>
+Value member_of(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  if (found == object.end() || !(found->is_number() || found->is_boolean())) return Value{};
+  return found->get<Value>();
+}
+
+}  // namespace
+
+std::string vitals_json(const Vitals& vitals) {
+  const auto per_second = [&](Operation operation) {
+    return short_number(vitals.speed[operation].per_second);
+  };
+  const Resources& has = vitals.resources;
+  Json row = Json::array();
+  for (const double value : vitals.row.values()) row.push_back(short_number(value));
+  return dump_json(Json{{"version", vitals.version},
+                        {"uptime", (vitals.now - std::min(vitals.now, has.started)) / 1'000'000},
+                        {"ops",
+                         {{"get", per_second(Operation::get)},
+                          {"put", per_second(Operation::put)},
+                          {"delete", per_second(Operation::remove)},
+                          {"scan", per_second(Operation::scan)}}},
+                        {"latency_us",
+                         {{"get", latency_entry(vitals.speed[Operation::get])},
+                          {"put", latency_entry(vitals.speed[Operation::put])}}},
+                        {"disk",
+                         {{"used", has.disk_total - std::min(has.disk_total, has.disk_free)},
+                          {"free", has.disk_free},
+                          {"total", has.disk_total}}},
+                        {"memory", {{"resident", has.resident}, {"budget", vitals.memory_budget}}},
+                        {"hints", hints_entry(vitals)},
+                        {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
+                        {"storage_problem", vitals.storage_problem},
+                        {"loop_lag_us", short_number(vitals.loop_lag_us)},
+                        {"row", std::move(row)}});
+}
+
+std::string history_json(const History& history, std::uint64_t step, const std::string& series) {
+  const auto& entries = step >= History::coarse_step ? history.coarse() : history.fine();
+  Json times = Json::array();
+  for (const History::Entry& entry : entries) times.push_back(entry.second);
+  Json columns = Json::object();
+  for (std::size_t i = 0; i < series_names.size(); ++i) {
+    if (!is_wanted(series, series_names[i])) continue;
+    Json column = Json::array();
+    for (const History::Entry& entry : entries)
+      column.push_back(short_number(entry.row[static_cast<Series>(i)]));
+    columns[std::string(series_names[i])] = std::move(column);
+  }
+  return dump_json(Json{{"step", step >= History::coarse_step ? History::coarse_step : 1},
+                        {"t", std::move(times)},
+                        {"series", std::move(columns)}});
+}
+
+HintsOwed parse_hints(const std::string& document) {
+  HintsOwed owed;
+  const Json hints = Json::parse(document, nullptr, false);
+  if (!hints.is_object()) return owed;
+  if (const auto totals = hints.find("totals"); totals != hints.end() && totals->is_object()) {
+    owed.count = member_of<std::uint64_t>(*totals, "hints");
+    owed.bytes = member_of<std::uint64_t>(*totals, "bytes");
+    owed.oldest_seconds = member_of<double>(*totals, "oldest_seconds");
+    owed.paused = member_of<bool>(*totals, "paused");
+  }
+  const auto targets = hints.find("targets");
+  if (targets == hints.end() || !targets->is_array()) return owed;
+  for (const Json& target : *targets) {
+    if (!target.is_object() || !target.contains("node") || !target["node"].is_string()) continue;
+    owed.targets[target["node"].get<std::string>()] = {member_of<std::uint64_t>(target, "hints"),
+                                                       member_of<std::uint64_t>(target, "bytes")};
+  }
+  return owed;
+}
+
+}  // namespace ouro::api

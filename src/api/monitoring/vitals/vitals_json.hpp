@@ -1,0 +1,24 @@
+// What do the documents about a node's condition look like?
+//
+// Pure.
+#pragma once
+
+#include "api/monitoring/vitals/history.hpp"
+#include "api/monitoring/vitals/vitals.hpp"
+
+#include <string>
+
+namespace ouro::api {
+
+/// A node's entry in /v1/overview, but for what the asked node knows better; and "row": the values
+/// of series_names.
+std::string vitals_json(const Vitals& vitals);
+
+/// {"step","t":[…],"series":{"get":[…],…}}. `series`: names with commas between, empty: all. `t` is
+/// seconds since 1970, as charts want it.
+std::string history_json(const History& history, std::uint64_t step, const std::string& series);
+
+/// From the document of the same name, as the hints' own provider writes it: see /v1/hints.
+HintsOwed parse_hints(const std::string& document);
+
+}  // namespace ouro::api

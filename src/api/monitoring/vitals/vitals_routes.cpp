@@ -1,0 +1,122 @@
+// How is this node, and how is the cluster?
+#include "api/http/health.hpp"
+#include "api/http/json.hpp"
+#include "api/http/routes.hpp"
+#include "api/monitoring/events/event_stream.hpp"
+#include "api/monitoring/overview/lookout.hpp"
+#include "api/monitoring/vitals/observatory.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+std::string parameter(const Call& call, std::string_view name) {
+  for (const auto& [key, value] : call.query)
+    if (key == name) return value;
+  return {};
+}
+
+/// The topics in a list with commas, as bits; all if it is empty, 0 if one is unknown.
+std::uint8_t parse_topics(std::string_view list) {
+  constexpr std::pair<std::string_view, Topic> names[] = {
+      {"overview", Topic::overview}, {"metrics", Topic::metrics}, {"events", Topic::events}};
+  unsigned topics = 0;
+  while (!list.empty()) {
+    const std::string_view word = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), word.size() + 1));
+    const auto* const named =
+        std::ranges::find(names, word, &std::pair<std::string_view, Topic>::first);
+    if (named == std::end(names)) return 0;
+    topics |= static_cast<unsigned>(named->second);
+  }
+  return topics == 0 ? 7 : static_cast<std::uint8_t>(topics);
+}
+
+/// Where there is but a handler nothing speaks against it.
+HealthSigns signs_of(const Call& call) {
+  HealthSigns well;
+  well.knows_cluster = true;
+  return call.services.signs ? call.services.signs() : well;
+}
+
+/// 200, or 503 with the reasons; with ?verbose everything that was looked at, as text.
+HttpResponse probed(const Call& call, std::string_view word,
+                    const std::vector<HealthCheck>& checks) {
+  const bool well = is_well(checks);
+  const unsigned status = well ? 200 : 503;
+  HttpResponse response;
+  if (!call.query.empty()) {
+    response = new_response(status, call.asked);
+    response.set("Content-Type", "text/plain; charset=utf-8");
+    set_body(response, call.asked, SharedBytes(health_text(checks)));
+  } else {
+    std::vector<std::string> reasons;
+    for (const HealthCheck& check : checks)
+      if (!check.problem.empty()) reasons.push_back(check.problem);
+    const std::string verdict = (well ? "" : "not ") + std::string(word);
+    response = json_response(call.asked, health_json(verdict, reasons), status);
+  }
+  if (!well) response.set("Retry-After", "1");
+  return response;
+}
+
+}  // namespace
+
+HttpResponse get_livez(const Call& call) {
+  return probed(call, "alive", liveness_checks(signs_of(call)));
+}
+
+HttpResponse get_readyz(const Call& call) {
+  HealthSigns signs = signs_of(call);
+  if (call.services.unready)
+    for (const std::string& reason : call.services.unready())
+      signs.retreat += (signs.retreat.empty() ? "" : "; ") + reason;
+  return probed(call, "ready", readiness_checks(signs));
+}
+
+// Whoever gets an answer at all finds a node that has started.
+HttpResponse get_startupz(const Call& call) { return probed(call, "started", {}); }
+
+HttpResponse get_metrics(const Call& call) {
+  const MetricsFormat format = metrics_format(call.request.head.field("Accept"));
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", std::string(content_type_of(format)));
+  set_body(response, call.asked, SharedBytes(call.services.observatory->metrics().text(format)));
+  return response;
+}
+
+Task<HttpResponse> get_overview(Call call) {
+  const Lookout lookout(call.services.observatory->instruments(), *call.services.documents,
+                        *call.services.loop);
+  const OverviewParts parts = co_await lookout.look();
+  co_return json_response(call.asked, overview_json(parts));
+}
+
+Task<HttpResponse> get_events(Call call) {
+  const std::uint8_t topics = parse_topics(parameter(call, "topics"));
+  if (topics == 0)
+    co_return problem_response(
+        Problem(400, "bad_parameter",
+                "topics is a list with commas of overview, metrics and events"),
+        call.asked);
+  const auto stream = std::make_shared<EventStream>(call.services.observatory->events(),
+                                                    *call.services.loop, topics);
+  std::string last_id(call.request.head.field("Last-Event-ID"));
+  const Status begun = co_await stream->begin(std::move(last_id));
+  if (!begun) {
+    Problem problem(503, "too_many_streams", begun.error().message);
+    problem.retryable = true;
+    problem.retry_after = 5;
+    co_return problem_response(problem, call.asked);
+  }
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", "text/event-stream");
+  response.set("X-Accel-Buffering", "no");  // or nginx would hold events back
+  response.stream = stream;
+  co_return response;
+}
+
+}  // namespace ouro::api

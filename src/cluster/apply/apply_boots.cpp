@@ -1,0 +1,97 @@
+// The closing of boots that ended (rule R14 of the replication model): metadata of arcs only.
+#include "cluster/apply/apply_parts.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+namespace ouro::cluster {
+
+std::map<NodeId, Boot> ended_boots(const State& state) {
+  std::map<NodeId, Boot> ended;
+  for (const auto& [node, member] : state.members)
+    if (member.boot > 1) ended[node] = member.boot - 1;
+  for (const auto& [node, removed] : state.removed) ended[node] = std::numeric_limits<Boot>::max();
+  return ended;
+}
+
+bool has_unclosed_boots(const State& state) {
+  return ended_boots(state) != state.closing.closed.up_to;
+}
+
+namespace apply_parts {
+namespace {
+
+/// Do the digests say more of the proof, or begin it anew?
+Status check_digests(const State& state, const std::vector<ArcDigest>& digests) {
+  const auto wrong = [](const std::string& why) {
+    return refuse(ErrorCode::invalid_argument, "the digests " + why);
+  };
+  const std::vector<ArcDigest>& proof = state.closing.proof;
+  if (digests.empty()) return wrong("are missing");
+  const ring::Arc first = digests.front().arc;
+  if (first != 0 && (proof.empty() || first != proof.back().arc + 1))
+    return wrong("do not begin where those of before ended");
+  const auto in_order = [](const ArcDigest& a, const ArcDigest& b) {
+    return std::tie(a.arc, a.n) < std::tie(b.arc, b.n) && b.arc <= a.arc + 1;
+  };
+  const auto later = std::ranges::adjacent_find(digests, std::not_fn(in_order));
+  if (later != digests.end() || digests.back().arc >= state.arc_count())
+    return wrong("are not in order, leave an arc out, or are of no arc");
+  return {};
+}
+
+}  // namespace
+
+void fence_all(State& state) {
+  state.changed_at.assign(state.changed_at.size(), state.epoch);
+  if (!state.change) return;
+  // Arcs on their way go on in new sessions; what their receivers have they need not get again.
+  for (ArcMove& move : state.change->arcs) {
+    if (move.session == 0) continue;
+    move.session = state.epoch;
+    if (move.phase == ArcPhase::write_both) move.covered.clear();
+  }
+}
+
+Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) {
+  if (state.change)
+    return refuse(ErrorCode::busy, "a change is running: boots are closed when it is over");
+  if (!has_unclosed_boots(state)) return already(state, "all boots that ended are closed");
+
+  const Epoch epoch = begin(state);
+  state.closing.sealed = epoch;
+  state.closing.sealing = ended_boots(state);
+  state.closing.proof.clear();
+  fence_all(state);
+  return told(state, origin, "runs of nodes that ended were sealed");
+}
+
+Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& origin) {
+  Closing& closing = state.closing;
+  if (close.sealed == 0 || closing.sealed != close.sealed)
+    return refuse(ErrorCode::stale_epoch,
+                  "seal " + std::to_string(close.sealed) + " is over: look at the state again");
+  const bool fenced_since = std::ranges::any_of(
+      state.changed_at, [&](Epoch changed) { return changed > closing.sealed; });
+  if (state.change || fenced_since)
+    return refuse(ErrorCode::stale_epoch,
+                  "the owners of arcs changed since the seal: seal the boots again");
+  if (const Status valid = check_digests(state, close.digests); !valid) return valid.error();
+
+  const Epoch epoch = begin(state);
+  if (close.digests.front().arc == 0) closing.proof.clear();
+  std::ranges::copy(close.digests, std::back_inserter(closing.proof));
+  if (closing.proof.back().arc + 1 < state.arc_count())
+    return untold(state, "a part of the proof that runs of nodes ended");
+  closing.closed = {epoch, std::exchange(closing.sealing, {}), state.arc_count(),
+                    std::exchange(closing.proof, {})};
+  closing.sealed = 0;
+  return told(state, origin, "runs of nodes that ended were closed");
+}
+
+}  // namespace apply_parts
+}  // namespace ouro::cluster

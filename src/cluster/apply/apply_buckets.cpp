@@ -1,0 +1,299 @@
+// Properties of buckets.
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/families.hpp"
+#include "cluster/state/names.hpp"
+#include "cluster/state/quorum_needs.hpp"
+#include "cluster/state/rules.hpp"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+bool same_place(const BucketProperties& a, const BucketProperties& b) {
+  return a.n == b.n && a.placement == b.placement;
+}
+
+// What the audit tells: all that differs from the defaults.
+std::string text(const BucketProperties& properties) {
+  const BucketProperties usual;
+  std::string text = "n=" + std::to_string(properties.n);
+  const auto tell = [&text](std::string_view name, std::uint64_t value, std::uint64_t unless) {
+    if (value != unless) text += " " + std::string(name) + "=" + std::to_string(value);
+  };
+  tell("r", properties.r, usual.r);
+  tell("w", properties.w, usual.w);
+  tell("pr", properties.pr, usual.pr);
+  tell("pw", properties.pw, usual.pw);
+  tell("ttl", properties.ttl_seconds, usual.ttl_seconds);
+  tell("siblings_max", properties.siblings_max, usual.siblings_max);
+  tell("value_max", properties.value_max, usual.value_max);
+  if (properties.conflicts == Conflicts::lww) text += " conflicts=lww";
+  if (properties.durability == Durability::os) text += " durability=os";
+  if (properties.durability == Durability::memory) text += " durability=memory";
+  if (!properties.sloppy) text += " sloppy=false";
+  if (properties.require_context) text += " require_context=true";
+  if (properties.watch) text += " watch=true";
+  if (!properties.placement.empty()) text += " placement=\"" + properties.placement + "\"";
+  return text;
+}
+
+/// Can the bucket's new quorums be asked at once, while others still ask the old ones?
+bool quorums_meet(const State& state, const BucketProperties& before,
+                  const BucketProperties& after) {
+  const std::size_t list = std::min<std::size_t>(before.n, state.table.seats.size());
+  const QuorumChange change(before, after);
+  return !change.may_miss({list, list, 0}) && !change.may_lag(list);
+}
+
+Error keeps_placement(const std::string& name) {
+  return refuse(
+      ErrorCode::invalid_argument,
+      "bucket " + name +
+          " has keys, and placement says where on the ring each of them lies: it can only "
+          "change while there are none. Copy them into a bucket with the other placement, "
+          "or truncate this one first");
+}
+
+Status check_room(const State& state, const BucketProperties& present) {
+  if (present.own_family != 0) return {};
+  const auto own = std::ranges::count_if(
+      families(state), [](const auto& family) { return family.first >= own_families_from; });
+  if (static_cast<std::size_t>(own) < StateLimits::own_families && state.next_birth <= births_max)
+    return {};
+  return refuse(
+      ErrorCode::busy,
+      std::to_string(own) +
+          " buckets changed n while they had keys, and each costs clocks of its own: drop "
+          "or truncate one of them, or copy this bucket's keys into a new one");
+}
+
+Error being_configured() {
+  return refuse(ErrorCode::busy, "others are configuring buckets right now: try again");
+}
+
+/// With fewer replicas an arc may be left to nodes that were declared lost, and its keys with them.
+Status check_living(const State& state, unsigned before, unsigned after) {
+  const auto lost = [&](NodeId node) { return state.members.at(node).lost; };
+  const ring::Ring ring = ring_of(state.table, state.epoch);
+  for (ring::Arc arc = 0; after < before && arc < state.arc_count(); ++arc) {
+    const std::vector<NodeId> list = ring.preference_list(arc, after);
+    if (!std::ranges::all_of(list, lost) ||
+        std::ranges::all_of(ring.preference_list(arc, before), lost))
+      continue;
+    return refuse(ErrorCode::denied, title(state, list.front()) +
+                                         " was declared lost and would have the only replica of "
+                                         "arc " +
+                                         std::to_string(arc) +
+                                         ": let it leave first, or be replaced");
+  }
+  return {};
+}
+
+/// The bucket has keys, and will have other replicas or quorums. The defaults, without a name,
+/// stand for all buckets that go by them.
+Result<Applied> change_bucket(State& state, const std::string& name, BucketProperties wanted,
+                              const Origin& origin) {
+  BucketProperties present = bucket(state, name);
+  if (wanted.placement != present.placement) return keeps_placement(name);
+  if (state.change)
+    return refuse(ErrorCode::busy, "another change is running (began at epoch " +
+                                       std::to_string(state.change->began) +
+                                       "): wait for its end, or abort it");
+  // The buckets that are being configured may go by them.
+  if (name.empty() && !state.held.empty()) return being_configured();
+  // A name that was about to be forgotten is in use again.
+  if (!takes_values(present)) present.value_max = state.defaults.value_max;
+  const bool parts = wanted.n != present.n && present.own_family == 0;
+  if (const Status room = check_room(state, present); parts && !room) return room.error();
+  if (const Status living = check_living(state, present.n, wanted.n); !living)
+    return living.error();
+
+  begin(state);
+  if (parts) {
+    present.own_family = own_family(state.next_birth++, present.n);
+    // Requests of before know it by the family that it leaves.
+    fence_all(state);
+  }
+  state.held.erase(name);
+  wanted.own_family = present.own_family;
+  const std::string what = bucket_title(name) + " will be changed: " + text(wanted);
+  if (!name.empty()) state.buckets[name] = Bucket{std::move(present), false};
+  Change change;
+  change.target = state.table;
+  change.origin = origin;
+  change.bucket = BucketChange{name, std::move(wanted)};
+  return begin_change(state, std::move(change), what);
+}
+
+Error being_changed(const std::string& name) {
+  return refuse(ErrorCode::busy, "a change of " + bucket_title(name) +
+                                     " is running: wait for its end, or take it back (ouro "
+                                     "cluster abort)");
+}
+
+bool is_changing(const State& state, const std::string& name) {
+  return state.change && state.change->bucket && state.change->bucket->name == name;
+}
+
+/// Error busy while the bucket is being changed, unless that is what is wanted.
+Status check_at_rest(const State& state, const std::string& name, const BucketProperties& wanted) {
+  if (!is_changing(state, name) || state.change->bucket->properties == wanted) return {};
+  return being_changed(name);
+}
+
+Status check_names(const State& state, const std::string& name) {
+  if (state.buckets.contains(name) || state.buckets.size() < StateLimits::bucket_names) return {};
+  return refuse(ErrorCode::busy, "the cluster knows " + std::to_string(state.buckets.size()) +
+                                     " names of buckets, which is the most there may be");
+}
+
+/// What it held is seen no more, and nothing ties it to other owners than those of its n.
+void begin_anew(State& state, BucketProperties& properties) {
+  properties.generation = state.next_generation++;
+  properties.own_family = 0;
+  // A write begun before would be acknowledged and never seen.
+  fence_all(state);
+}
+
+/// A bucket without keys is as its change would have made it.
+void end_change_of(State& state, const std::string& name) {
+  if (!is_changing(state, name)) return;
+  state.buckets[name].properties = std::move(state.change->bucket->properties);
+  state.change->bucket.reset();
+}
+
+}  // namespace
+
+BucketProperties& properties_of(State& state, const std::string& bucket) {
+  return bucket.empty() ? state.defaults : state.buckets[bucket].properties;
+}
+
+std::string bucket_title(const std::string& bucket) {
+  return bucket.empty() ? "the defaults" : "bucket " + bucket;
+}
+
+Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& origin) {
+  if (const Status checked = check_bucket_name(set.name); !checked) return checked.error();
+  if (const Status checked = check_properties(set.properties); !checked) return checked.error();
+  const auto at = state.buckets.find(set.name);
+  const bool configured = at != state.buckets.end() && !at->second.dropped;
+  const BucketProperties present = bucket(state, set.name);
+  BucketProperties properties = set.properties;
+  properties.generation = present.generation;
+  properties.own_family = present.own_family;
+  properties.former = present.former;
+  const std::string what = "bucket " + set.name + ": " + text(properties);
+  if (const Status rests = check_at_rest(state, set.name, properties); !rests) return rests.error();
+  const auto held = state.held.find(set.name);
+  if (set.hold != 0 && (held == state.held.end() || held->second != set.hold))
+    return refuse(ErrorCode::busy, "bucket " + set.name +
+                                       " may have keys by now: it took too long to configure it, "
+                                       "or somebody else did. Try again");
+  if (is_changing(state, set.name) || (configured && properties == present))
+    return already(state, what);
+  if (const Status room = check_names(state, set.name); !room) return room.error();
+  const bool keys =
+      set.content == BucketContent::some || (set.content != BucketContent::nothing && configured);
+  const bool stays = same_place(properties, present);
+  // What it goes by until now is on its way.
+  if (keys && !configured && is_changing(state, {})) return being_changed({});
+  if (keys && !(stays && quorums_meet(state, present, properties)))
+    return change_bucket(state, set.name, std::move(properties), origin);
+
+  begin(state);
+  state.held.erase(set.name);
+  if (!stays && set.content == BucketContent::unseen) properties.former = present.generation;
+  if (!stays) begin_anew(state, properties);
+  // Who has not heard of it would go on to replace values that its clients have not seen.
+  if (properties.conflicts != present.conflicts) fence_all(state);
+  state.buckets[set.name] = Bucket{std::move(properties), false};
+  Applied applied = told(state, origin, what);
+  applied.change_ended = settle(state);  // arcs may have waited for more copies than it asks for
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& origin) {
+  const auto at = state.buckets.find(drop.name);
+  if (at == state.buckets.end())
+    return refuse(ErrorCode::not_found, "no bucket " + drop.name + " is configured");
+  const std::string what = "bucket " + drop.name + " was dropped";
+  if (at->second.dropped) return already(state, what);
+
+  begin(state);
+  end_change_of(state, drop.name);
+  BucketProperties left;
+  begin_anew(state, left);
+  state.buckets[drop.name] = Bucket{std::move(left), true};
+  Applied applied = told(state, origin, what);
+  applied.change_ended = settle(state);  // arcs may have waited for its replicas alone
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const TruncateBucket& truncate, const Origin& origin) {
+  if (const Status checked = check_bucket_name(truncate.name); !checked) return checked.error();
+  if (const Status room = check_names(state, truncate.name); !room) return room.error();
+
+  begin(state);
+  end_change_of(state, truncate.name);
+  // One that was never configured goes on by the defaults.
+  const auto at =
+      state.buckets.edit().try_emplace(truncate.name, Bucket{BucketProperties(), true}).first;
+  begin_anew(state, at->second.properties);
+  at->second.properties.former = 0;
+  Applied applied = told(state, origin, "bucket " + truncate.name + " was truncated");
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
+  if (const Status checked = check_bucket_name(hold.name); !checked) return checked.error();
+  const auto held = state.held.find(hold.name);
+  if (hold.release != 0) {
+    if (held == state.held.end() || held->second != hold.release)
+      return already(state, "bucket " + hold.name + " is not held since then");
+    begin(state);
+    state.held.erase(held);
+    return untold(state, "bucket " + hold.name + " is written to again");
+  }
+  const auto at = state.buckets.find(hold.name);
+  const bool configured = at != state.buckets.end() && !at->second.dropped;
+  const std::string changing = configured ? hold.name : std::string();
+  if (is_changing(state, changing)) return being_changed(changing);
+  if (held != state.held.end() || state.held.size() >= StateLimits::held) return being_configured();
+
+  state.held[hold.name] = begin(state);
+  fence_all(state);  // who has not heard of it is refused
+  Applied applied = untold(state, "writes to bucket " + hold.name + " wait");
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin) {
+  if (const Status checked = check_properties(set.properties); !checked) return checked.error();
+  const std::string what = "defaults: " + text(set.properties);
+  if (!same_place(set.properties, state.defaults))
+    return refuse(
+        ErrorCode::invalid_argument,
+        "n and placement of the defaults say where the data of all other buckets lies and "
+        "cannot change: configure the bucket that shall differ by name");
+  BucketProperties defaults = set.properties;
+  defaults.generation = state.defaults.generation;
+  if (const Status rests = check_at_rest(state, {}, defaults); !rests) return rests.error();
+  if (is_changing(state, {}) || defaults == state.defaults) return already(state, what);
+  if (!quorums_meet(state, state.defaults, defaults))
+    return change_bucket(state, {}, std::move(defaults), origin);
+
+  begin(state);
+  if (defaults.conflicts != state.defaults.conflicts) fence_all(state);
+  state.defaults = std::move(defaults);
+  Applied applied = told(state, origin, what);
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+}  // namespace ouro::cluster::apply_parts

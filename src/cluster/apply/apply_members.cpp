@@ -1,0 +1,271 @@
+// Joining, registering, giving up, and what all members must be able to do.
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "cluster/state/quorum_needs.hpp"
+#include "cluster/state/rules.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <vector>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+Error gave_up(const State& state, NodeId node) {
+  return refuse(ErrorCode::denied,
+                title(state, node) +
+                    " was declared lost: its data is not trusted any more. Join with an empty data "
+                    "directory and replace it");
+}
+
+// Error denied if the data directory belonged to a removed member.
+Status check_instance(const State& state, std::uint64_t instance) {
+  for (const auto& [node, removed] : state.removed)
+    if (removed.instance == instance)
+      return refuse(ErrorCode::denied, "this data directory belonged to " + title(state, node) +
+                                           ", which was removed at epoch " +
+                                           std::to_string(removed.removed) +
+                                           ": join with an empty one");
+  return {};
+}
+
+void take_over(Member& member, const Registration& registration, Epoch epoch) {
+  member.instance = registration.instance;
+  member.run = registration.run;
+  member.boot = registration.boot;
+  member.host = registration.host;
+  member.http_port = registration.http_port;
+  member.peer_port = registration.peer_port;
+  member.features = registration.features;
+  member.registered = epoch;
+}
+
+bool same(const Member& member, const Registration& registration) {
+  return member.instance == registration.instance && member.run == registration.run &&
+         member.boot == registration.boot && member.host == registration.host &&
+         member.http_port == registration.http_port && member.peer_port == registration.peer_port &&
+         member.features.min == registration.features.min &&
+         member.features.max == registration.features.max;
+}
+
+// The name of a node that brings none.
+std::string given_name(const State& state) {
+  std::string name = "n" + std::to_string(to_integer(state.next_node));
+  while (member_named(state, name)) name += "'";
+  return name;
+}
+
+Status check_new(const State& state, const Join& join) {
+  if (!join.name.empty())
+    if (const Status checked = check_node_name(join.name); !checked) return checked;
+  if (const Status checked = check_seat(join.seat); !checked) return checked;
+  if (const Status checked = check_features(join.registration.features, state.feature_level);
+      !checked)
+    return checked;
+  if (const auto other = member_named(state, join.name))
+    return refuse(ErrorCode::exists, "the name " + join.name + " belongs to node " +
+                                         std::to_string(to_integer(*other)) +
+                                         ": choose another; to take that node's place, join under "
+                                         "another name and replace it");
+  if (state.members.size() >= StateLimits::members)
+    return refuse(ErrorCode::busy, "the cluster has " + std::to_string(state.members.size()) +
+                                       " nodes, which is the most there may be");
+  if (to_integer(state.next_node) == std::numeric_limits<std::uint32_t>::max())
+    return refuse(ErrorCode::busy, "all node ids were given: found a new cluster");
+  return {};
+}
+
+// The identity rules: is this the registered data directory, and not a copy of it?
+Status check_identity(const State& state, NodeId node, const Registration& registration) {
+  const Member& member = state.members.at(node);
+  if (member.lost) return gave_up(state, node);
+  if (member.instance == 0) {
+    if (const auto other = member_with_instance(state, registration.instance))
+      return refuse(ErrorCode::denied, "this data directory belongs to " + title(state, *other) +
+                                           ", not to " + title(state, node) +
+                                           ": start it as that, or with an empty one");
+    return check_instance(state, registration.instance);
+  }
+  if (registration.instance != member.instance)
+    return refuse(ErrorCode::denied, title(state, node) +
+                                         " is registered with another data directory: if its data "
+                                         "is gone, join with an empty one and replace it");
+  if (registration.boot > member.boot && registration.run != member.run) return {};
+  if (registration.boot == member.boot && registration.run == member.run) return {};
+  return refuse(ErrorCode::denied,
+                title(state, node) + " is registered with boot " + std::to_string(member.boot) +
+                    " and this is boot " + std::to_string(registration.boot) +
+                    ": the data directory is a copy or was restored. Stop one of the two; a copy "
+                    "joins with an empty directory");
+}
+
+// Members on other machines would look for it on their own.
+Status check_reachable(const State& state, NodeId node, std::string_view host) {
+  if (!is_loopback(host)) return {};
+  for (const auto& [id, member] : state.members)
+    if (id != node && !member.lost && !is_loopback(member.host))
+      return refuse(ErrorCode::invalid_argument,
+                    title(state, id) + " is at " + member.host + " and cannot reach this node at " +
+                        std::string(host) +
+                        ": say where others reach it with --advertise, or with --bind");
+  return {};
+}
+
+// Error denied if acknowledged writes may be on lost nodes alone, or soon would be.
+Status check_survivors(const State& state, const std::vector<NodeId>& giving_up) {
+  const ArcLists lists(state);
+  const auto gone = [&](NodeId node) {
+    return std::ranges::binary_search(giving_up, node) || state.members.at(node).lost;
+  };
+  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+    for (const unsigned family : lists.families()) {
+      const ListPair pair = lists.lists(arc, family);
+      if (!pair.reads_new() && std::ranges::all_of(pair.new_list, gone) &&
+          !std::ranges::all_of(pair.old_list, gone))
+        return refuse(ErrorCode::denied,
+                      "nobody would be left to take over arc " + std::to_string(arc) +
+                          " (n=" + std::to_string(lists.n(family)) +
+                          ") in the change that runs: abort it first (ouro cluster abort)");
+      const auto lost = static_cast<std::size_t>(std::ranges::count_if(pair.reads(), gone));
+      const std::size_t least = least_writes(state, family, pair.reads().size());
+      // One that is enough alone may be any node that stood in.
+      if (lost < least && least > 1) continue;
+      return refuse(
+          ErrorCode::denied,
+          "writes that were acknowledged may be on the lost nodes alone: " +
+              (lost == 0
+                   ? "they may have stood in for the"
+                   : std::to_string(lost) + " of the " + std::to_string(pair.reads().size())) +
+              " replicas of arc " + std::to_string(arc) + " (n=" + std::to_string(lists.n(family)) +
+              "). Bring one of them back, or accept the loss of data by name");
+    }
+  }
+  return {};
+}
+
+Status check_lost(const State& state, const ForgetLost& lost) {
+  if (lost.nodes.empty())
+    return refuse(ErrorCode::invalid_argument, "no node is named: say which ones are lost");
+  if (std::ranges::adjacent_find(lost.nodes, std::ranges::greater_equal()) != lost.nodes.end())
+    return refuse(ErrorCode::invalid_argument, "the lost nodes are not in order, or one twice");
+  for (const NodeId node : lost.nodes)
+    if (const Status checked = check_member(state, node); !checked) return checked;
+  const auto remains = [&](const auto& seat) {
+    return !std::ranges::binary_search(lost.nodes, seat.first) &&
+           !state.members.at(seat.first).lost;
+  };
+  if (std::ranges::none_of(state.table.seats, remains))
+    return refuse(ErrorCode::invalid_argument,
+                  "no node with data would be left: found a new cluster instead");
+  if (state.change && std::ranges::none_of(state.change->target.seats, remains))
+    return refuse(ErrorCode::invalid_argument,
+                  "no node that the running change leaves would be left: abort it first");
+  return {};
+}
+
+// With a receiver gone, nodes that had only a part of an arc to receive may have all of it to (see
+// ArcLists::receivers): so they say anew that they cover it.
+void receive_anew(State& state) {
+  if (!state.change) return;
+  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+    ArcMove& move = state.change->arcs[arc];
+    if (move.phase != ArcPhase::write_both) continue;
+    move.session = state.changed_at[arc] = state.epoch;
+    move.covered.clear();
+  }
+}
+
+}  // namespace
+
+Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) {
+  if (const Status checked = check_registration(join.registration); !checked)
+    return checked.error();
+  if (const auto known = member_with_instance(state, join.registration.instance)) {
+    if (state.members.at(*known).lost) return gave_up(state, *known);
+    return already(state, "this data directory is that of " + title(state, *known), *known);
+  }
+  if (const Status checked = check_instance(state, join.registration.instance); !checked)
+    return checked.error();
+  if (const Status checked = check_new(state, join); !checked) return checked.error();
+  if (const Status reached = check_reachable(state, NodeId{}, join.registration.host); !reached)
+    return reached.error();
+
+  const std::string name = join.name.empty() ? given_name(state) : join.name;
+  const Epoch epoch = begin(state);
+  const NodeId node = state.next_node;
+  state.next_node = NodeId(to_integer(node) + 1);
+  Member& member = state.members[node];
+  member.name = name;
+  take_over(member, join.registration, epoch);
+  state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
+  state.staged_at = epoch;
+  Applied applied = told(state, origin, title(state, node) + " asks to join, at " + member.host);
+  applied.node = node;
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin) {
+  const Registration& registration = begun.registration;
+  if (const Status checked = check_member(state, begun.node); !checked) return checked.error();
+  if (const Status checked = check_registration(registration); !checked) return checked.error();
+  if (const Status checked = check_identity(state, begun.node, registration); !checked)
+    return checked.error();
+  const bool hides = !is_loopback(state.members.at(begun.node).host);
+  if (const Status reached = check_reachable(state, begun.node, registration.host);
+      hides && !reached)
+    return reached.error();
+  if (const Status checked = check_features(registration.features, state.feature_level); !checked)
+    return checked.error();
+  Member& member = state.members.at(begun.node);
+  if (same(member, registration))
+    return already(state, title(state, begun.node) + " is registered", begun.node);
+
+  const Epoch epoch = begin(state);
+  take_over(member, registration, epoch);
+  Applied applied = told(state, origin,
+                         title(state, begun.node) + " began run " + std::to_string(member.boot) +
+                             " at " + member.host + ":" + std::to_string(member.peer_port));
+  applied.node = begun.node;
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin) {
+  if (const Status checked = check_lost(state, lost); !checked) return checked.error();
+  const auto given_up = [&](NodeId node) { return state.members.at(node).lost; };
+  if (std::ranges::all_of(lost.nodes, given_up)) return already(state, "they are given up already");
+  if (!lost.accept_data_loss)
+    if (const Status checked = check_survivors(state, lost.nodes); !checked) return checked.error();
+
+  begin(state);
+  std::string what = "declared lost:";
+  for (const NodeId node : lost.nodes) {
+    state.members.at(node).lost = true;
+    what += " " + title(state, node);
+  }
+  if (lost.accept_data_loss) what += ", accepting loss of data";
+  if (ArcLists(state).stands_still())
+    what += "; the change that runs has nobody left to take over some arcs: abort it";
+  receive_anew(state);
+  Applied applied = told(state, origin, std::move(what));
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin) {
+  if (feature.level == state.feature_level)
+    return already(state, "the feature level is " + std::to_string(feature.level));
+  if (feature.level < state.feature_level)
+    return refuse(ErrorCode::invalid_argument,
+                  "the feature level is " + std::to_string(state.feature_level) +
+                      " and cannot be lowered: older builds could not read what is stored");
+  for (const auto& [node, member] : state.members)
+    if (!member.lost && member.features.max < feature.level)
+      return refuse(ErrorCode::unsupported, title(state, node) + " speaks feature levels up to " +
+                                                std::to_string(member.features.max) +
+                                                ": upgrade it first");
+  begin(state);
+  state.feature_level = feature.level;
+  return told(state, origin, "the feature level is now " + std::to_string(feature.level));
+}
+
+}  // namespace ouro::cluster::apply_parts

@@ -1,0 +1,75 @@
+#include "cluster/planning/steward_plan.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cluster {
+namespace {
+
+bool is_lost(const State& state, NodeId node) {
+  const Member* const found = member(state, node);
+  return found == nullptr || found->lost;
+}
+
+template <class Visit>
+void for_each_arc(const State& state, ArcPhase phase, Visit visit) {
+  if (!state.change) return;
+  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc)
+    if (state.change->arcs[arc].phase == phase) visit(arc);
+}
+
+}  // namespace
+
+std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
+                                     std::size_t per_node) {
+  if (lists.stands_still()) return {};
+  std::map<NodeId, std::size_t> coming;
+  for_each_arc(state, ArcPhase::write_both, [&](ring::Arc arc) {
+    for (const NodeId node : uncovered(state, lists, arc)) ++coming[node];
+  });
+  std::vector<ring::Arc> start;
+  for_each_arc(state, ArcPhase::before, [&](ring::Arc arc) {
+    const std::set<NodeId> receivers = lists.receivers(arc);
+    const auto is_full = [&](NodeId node) { return coming[node] >= per_node; };
+    if (std::ranges::any_of(receivers, is_full)) return;
+    for (const NodeId node : receivers) ++coming[node];
+    start.push_back(arc);
+  });
+  return start;
+}
+
+std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists) {
+  std::map<NodeId, Epoch> needed;
+  for_each_arc(state, ArcPhase::read_new, [&](ring::Arc arc) {
+    for (const unsigned family : lists.examples())
+      for (const NodeId node : lists.lists(arc, family).old_list)
+        if (!is_lost(state, node)) needed[node] = std::max(needed[node], state.changed_at[arc]);
+  });
+  return needed;
+}
+
+std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
+                                      const std::map<NodeId, Epoch>& applied) {
+  std::map<std::pair<unsigned, std::size_t>, std::size_t> fewest;  // for all arcs: buckets are many
+  const auto enough_to_read = [&](unsigned family, std::size_t list) {
+    const auto [at, is_new] = fewest.try_emplace({family, list});
+    if (is_new) at->second = least_reads(state, family, list);
+    return at->second;
+  };
+  std::vector<ring::Arc> finish;
+  for_each_arc(state, ArcPhase::read_new, [&](ring::Arc arc) {
+    const auto knows = [&](NodeId node) {
+      const auto at = applied.find(node);
+      return is_lost(state, node) || (at != applied.end() && at->second >= state.changed_at[arc]);
+    };
+    const auto enough_know = [&](unsigned family) {
+      const std::vector<NodeId> old_list = lists.lists(arc, family).old_list;
+      const auto know = static_cast<std::size_t>(std::ranges::count_if(old_list, knows));
+      return old_list.size() - know < enough_to_read(family, old_list.size());
+    };
+    if (std::ranges::all_of(lists.families(), enough_know)) finish.push_back(arc);
+  });
+  return finish;
+}
+
+}  // namespace ouro::cluster

@@ -1,0 +1,36 @@
+#include "cluster/state/commands.hpp"
+
+#include <array>
+#include <string>
+
+namespace ouro::cluster {
+namespace {
+
+struct Kind {
+  std::string_view name;
+  std::uint32_t level;  // the first at which every node can read it
+};
+
+constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
+    {{"join", 1},         {"register", 1},          {"stage_leave", 1},     {"stage_replace", 1},
+     {"stage_weight", 1}, {"stage_zone", 1},        {"unstage", 1},         {"commit_plan", 1},
+     {"start_arcs", 1},   {"covered", 1},           {"finish_arcs", 1},     {"abort", 1},
+     {"forget_lost", 1},  {"set_bucket", 1},        {"drop_bucket", 1},     {"set_defaults", 1},
+     {"double_arcs", 1},  {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
+     {"close_names", 1},  {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1}}};
+
+}  // namespace
+
+std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
+
+Status check_level(const Command& command, std::uint32_t level) {
+  const Kind& kind = kinds[command.body.index()];
+  if (level >= kind.level) return {};
+  return Error{ErrorCode::unsupported, "the cluster is at feature level " + std::to_string(level) +
+                                           ", and this needs " + std::to_string(kind.level) +
+                                           ": once all nodes run this build, raise it (ouro "
+                                           "cluster feature-level " +
+                                           std::to_string(kind.level) + ")"};
+}
+
+}  // namespace ouro::cluster

@@ -1,0 +1,72 @@
+#include "cluster/state/state_view.hpp"
+
+#include <utility>
+
+namespace ouro::cluster {
+namespace {
+
+// Most epochs leave the buckets as they are. There may be very many.
+void add_buckets(ViewParts& parts, const State& state, const View* previous) {
+  if (state.held.empty()) parts.buckets_of = state.buckets.identity();
+  const bool same = parts.buckets_of != nullptr && previous != nullptr &&
+                    previous->parts().buckets_of == parts.buckets_of &&
+                    previous->defaults() == state.defaults;
+  parts.buckets = same ? previous->parts().buckets : bucket_properties(state);
+  for (const auto& [name, since] : state.held)
+    parts.buckets.edit().try_emplace(name, bucket(state, name)).first->second.value_max = 0;
+}
+
+}  // namespace
+
+View view_of(const State& state, const View* previous) {
+  ViewParts parts{
+      state.cluster, state.hash_seed, ring_of(state.table, state.epoch), {}, state.defaults};
+  for (const auto& [id, member] : state.members) {
+    Node node;
+    node.id = id;
+    node.name = member.name;
+    node.host = member.host;
+    node.http_port = member.http_port;
+    node.peer_port = member.peer_port;
+    node.lost = member.lost;
+    if (const Seat* const place = seat(state, id)) {
+      node.zone = place->zone;
+      node.weight = place->weight;
+    }
+    parts.nodes.push_back(std::move(node));
+  }
+  add_buckets(parts, state, previous);
+  parts.changed_at = state.changed_at;
+  if (state.change) {
+    parts.target = ring_of(state.change->target, state.epoch);
+    for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);
+    parts.bucket_change = state.change->bucket;
+    if (parts.bucket_change && parts.bucket_change->name.empty())
+      for (const auto& [name, properties] : parts.buckets)
+        if (const auto at = state.buckets.find(name);
+            at == state.buckets.end() || at->second.dropped)
+          parts.by_defaults.insert(name);
+  }
+  return View(std::move(parts), previous);
+}
+
+Result<State> found(const Settings& settings) {
+  Founding founding;
+  founding.cluster = settings.cluster;
+  founding.hash_seed = settings.hash_seed;
+  founding.arcs = settings.arcs;
+  founding.defaults = settings.defaults;
+  for (const Node& node : settings.nodes) {
+    Founder founder;
+    founder.id = node.id;
+    founder.member.name = node.name;
+    founder.member.host = node.host;
+    founder.member.http_port = node.http_port;
+    founder.member.peer_port = node.peer_port;
+    founder.seat = {node.zone, node.weight};
+    founding.founders.push_back(std::move(founder));
+  }
+  return found(founding);
+}
+
+}  // namespace ouro::cluster

@@ -1,0 +1,76 @@
+#include "kv/coordinator/batch_path.hpp"
+
+#include "kv/model/failure.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/inbox.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::size_t workers_max = 256;  // of all batches: operations at the same time
+constexpr std::size_t workers_of_one = 64;
+constexpr Duration long_time = std::chrono::hours(1);
+constexpr Duration turn_patience = std::chrono::seconds(2);  // of a batch that has not begun
+
+}  // namespace
+
+struct BatchPath::Batch {
+  std::vector<Task<void>> operations;
+  Inbox<bool> ended;  // once all have
+  std::size_t next = 0;
+  std::size_t under_way = 0;
+};
+
+Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
+  const std::size_t count = operations.size();
+  if (count > batch_operations_max)
+    co_return invalid_request("a batch has at most " + std::to_string(batch_operations_max) +
+                              " operations: send several");
+  if (count == 0) co_return Outcome<void>();
+  Turns::Turn turn(turns_, count);
+  const bool my_turn = co_await turn.comes(clock_.now() + turn_patience);
+  if (!my_turn)
+    co_return local_failure(
+        {ErrorCode::busy, "too many batches are under way on this node: try again later"});
+  const auto batch = std::make_shared<Batch>(std::move(operations), Inbox<bool>(clock_));
+  open_.push_back(batch);
+  for (std::size_t i = 0; i < std::min(count, workers_of_one) && workers_ < workers_max; ++i) {
+    ++workers_;
+    nursery_.spawn(work());
+  }
+  // Operations refer to what their owner holds: all must have ended, whatever the time.
+  std::optional<bool> ended;
+  while (!ended) ended = co_await batch->ended.next(clock_.now() + long_time);
+  co_return Outcome<void>();
+}
+
+// Serves all batches in turn, so that a small one does not wait for a large one.
+Task<void> BatchPath::work() {
+  while (const std::shared_ptr<Batch> batch = next_batch()) {
+    Task<void> operation = std::move(batch->operations[batch->next++]);
+    ++batch->under_way;
+    co_await std::move(operation);
+    --batch->under_way;
+    if (batch->next == batch->operations.size() && batch->under_way == 0) batch->ended.send(true);
+  }
+  --workers_;
+}
+
+/// One that has operations left, and not too many under way; null if there is none.
+std::shared_ptr<BatchPath::Batch> BatchPath::next_batch() {
+  std::erase_if(open_, [](const auto& batch) { return batch->next == batch->operations.size(); });
+  for (std::size_t i = 0; i < open_.size(); ++i) {
+    std::shared_ptr<Batch> batch = std::move(open_.front());
+    open_.pop_front();
+    open_.push_back(batch);
+    if (batch->under_way < workers_of_one) return batch;
+  }
+  return nullptr;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,40 @@
+// The operations of batches have a share of a node's work, and no more.
+#pragma once
+
+#include "kv/flow/turns.hpp"
+#include "kv/model/batcher.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/nursery.hpp"
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+
+namespace ouro::kv {
+
+/// The batches of one event loop. A bounded number of their operations is under way at the same
+/// time, so that single requests never wait behind a large batch. Borrows what it is given; ends
+/// before the nursery is closed.
+class BatchPath final : public Batcher {
+ public:
+  BatchPath(Clock& clock, Nursery& nursery)
+      : clock_(clock), nursery_(nursery), turns_(clock, admitted_max, waiting_max) {}
+
+  Task<Outcome<void>> run(std::vector<Task<void>> operations) override;
+
+ private:
+  static constexpr std::size_t admitted_max = 8 * batch_operations_max;
+  static constexpr std::size_t waiting_max = 1024;  // batches
+
+  struct Batch;
+  Task<void> work();
+  std::shared_ptr<Batch> next_batch();
+
+  Clock& clock_;
+  Nursery& nursery_;
+  Turns turns_;  // of operations
+  std::size_t workers_ = 0;
+  std::deque<std::shared_ptr<Batch>> open_;  // with operations that were not begun
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,42 @@
+// What must be true of a write before it may be called done, and may it be tried at all?
+//
+// Pure: the request's terms, the bucket's where the request has none, and refusals by name.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "engine/db.hpp"
+#include "kv/request.hpp"
+#include "kv/wire/wire.hpp"
+
+#include <cstddef>
+#include <optional>
+
+namespace ouro::kv {
+
+/// The terms of one write, settled.
+struct WriteDemands {
+  std::size_t w = 1;   ///< Replicas that must have it, or hints for them.
+  std::size_t pw = 0;  ///< How many of those must be primaries; at most w.
+  cluster::Durability durability = cluster::Durability::disk;
+  bool sloppy = true;
+
+  bool operator==(const WriteDemands&) const = default;
+};
+
+/// `replicas` is how many the key has now. Failure invalid_argument names what cannot be: w or pw
+/// beyond the replicas, or a request whose own pw exceeds its own w. Where only one of the two is
+/// the request's, w is raised to pw: more is promised than was asked, never less.
+Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
+                                   const cluster::BucketProperties& bucket, std::size_t replicas);
+
+/// What the engine must do for it.
+engine::Durability on_disk(cluster::Durability durability);
+
+/// Failure invalid_argument if a part of the write is larger than its bucket, or the format, takes.
+std::optional<Failure> check_sizes(const WriteOrder& order,
+                                   const cluster::BucketProperties& bucket);
+
+/// How long the write's value lives, in seconds; 0: for ever.
+std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket);
+
+}  // namespace ouro::kv

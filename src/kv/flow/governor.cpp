@@ -1,0 +1,33 @@
+#include "kv/flow/governor.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+
+Task<void> RateLimiter::admit(std::size_t bytes) {
+  if (bytes_per_second_ == 0) co_return;
+  constexpr std::uint64_t nanoseconds = 1'000'000'000;
+  // Whole seconds apart, so that nothing overflows.
+  const std::uint64_t seconds = bytes / bytes_per_second_;
+  const std::uint64_t rest = bytes % bytes_per_second_;
+  const std::uint64_t time = seconds * nanoseconds + rest * nanoseconds / bytes_per_second_;
+  const Instant turn = std::max(free_at_, clock_.now());
+  free_at_ = turn + Duration(static_cast<Duration::rep>(time));
+  if (turn > clock_.now()) co_await sleep_until(clock_, turn);
+}
+
+Task<void> ForegroundGovernor::admit(std::size_t bytes) {
+  pace_.set_wall(clock_.now(), clock_.wall());
+  // Also where there is nothing to wait for: others on the loop get their turn in between.
+  co_await sleep_until(clock_, pace_.admit(clock_.now(), bytes));
+}
+
+Task<void> ForegroundGovernor::admit_scan(std::size_t bytes, Instant latest) {
+  pace_.set_wall(clock_.now(), clock_.wall());
+  const Instant turn = pace_.admit_scan(clock_.now(), bytes, latest);
+  if (turn > clock_.now()) co_await sleep_until(clock_, turn);
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,59 @@
+// How fast may background work go?
+#pragma once
+
+#include "kv/flow/pace.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/task.hpp"
+
+#include <cstddef>
+#include <cstdint>
+
+namespace ouro::kv {
+
+/// Asked by every piece of work that nobody waits for: hints, anti-entropy, transfers, scrubbing.
+/// They share what it gives, with scans too. For use on one loop.
+class Governor {
+ public:
+  virtual ~Governor() = default;
+  /// Completes when `bytes` more may be moved. Ask before moving them; small pieces cost more than
+  /// their bytes, so count at least item_cost for each key.
+  virtual Task<void> admit(std::size_t bytes) = 0;
+
+  static constexpr std::size_t item_cost = 512;
+};
+
+/// A fixed number of bytes a second, shared by all who ask; 0: no limit. What was not used is not
+/// saved up. Borrows the clock.
+class RateLimiter final : public Governor {
+ public:
+  RateLimiter(Clock& clock, std::uint64_t bytes_per_second)
+      : clock_(clock), bytes_per_second_(bytes_per_second) {}
+  Task<void> admit(std::size_t bytes) override;
+
+ private:
+  Clock& clock_;
+  std::uint64_t bytes_per_second_;
+  Instant free_at_{};
+};
+
+/// As fast as clients do not notice (kv/flow/pace.hpp). Borrows the clock.
+class ForegroundGovernor final : public Governor {
+ public:
+  ForegroundGovernor(Clock& clock, Pace::Limits limits) : clock_(clock), pace_(limits) {}
+  Task<void> admit(std::size_t bytes) override;
+  /// A scan has read so much, and goes on when this completes: see Pace::admit_scan().
+  Task<void> admit_scan(std::size_t bytes, Instant latest);
+
+  std::uint64_t bytes_per_second() const noexcept { return pace_.bytes_per_second(); }
+
+  void limit(Pace::Limits limits) { pace_.limit(limits); }
+
+  /// A client's request, or this node's part in it, was answered just now, and took so long.
+  void served(Served what, Duration time) { pace_.request(clock_.now(), time, what); }
+
+ private:
+  Clock& clock_;
+  Pace pace_;
+};
+
+}  // namespace ouro::kv

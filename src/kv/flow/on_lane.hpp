@@ -1,0 +1,62 @@
+// Blocking work from a coroutine: done on a lane, its result brought back to the caller's loop.
+#pragma once
+
+#include "base/lane.hpp"
+#include "base/result.hpp"
+#include "kv/flow/patience.hpp"
+#include "runtime/inbox.hpp"
+#include "runtime/reply.hpp"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace ouro::kv {
+
+/// Calls `work()`, which answers a Result<T>, on `lane`. What it refers to must live until it has
+/// run: it is destroyed unrun, with the waiting coroutine, when the lane is.
+template <class T, class Work>
+Task<Result<T>> on_lane(Lane& lane, Work work) {
+  auto start = [&lane, &work](Reply<Result<T>> reply) {
+    lane.post([work = std::move(work), reply = std::move(reply)]() mutable { reply(work()); });
+  };
+  auto waiting = await_reply<Result<T>>(start);
+  co_return co_await std::move(waiting);
+}
+
+inline Error disk_too_late() {
+  return {ErrorCode::timeout, "the disk was too busy to answer in time: try again later"};
+}
+
+/// The same for somebody who waits with patience, in a line. Error busy: it is full; timeout: as
+/// soon as patience is over, however long the lane is held up. Work whose turn comes later is not
+/// begun, else a slow disk would soon do nothing but what comes too late. What has begun goes on
+/// without its caller: `work` may refer only to what outlives the lane.
+template <class T, class Work>
+Task<Result<T>> on_lane(Lane& lane, Line& line, Patience patience, Work work) {
+  if (patience.over()) co_return disk_too_late();
+  std::shared_ptr<void> place = line.take_place();
+  if (!place)
+    co_return Error{ErrorCode::busy, "too many wait for this node's disk: try again later"};
+  auto in_time = [patience, place = std::move(place), work = std::move(work)]() -> Result<T> {
+    if (patience.over()) return disk_too_late();
+    return work();
+  };
+  if (patience.clock == nullptr) {
+    Task<Result<T>> waiting = on_lane<T>(lane, std::move(in_time));
+    co_return co_await std::move(waiting);
+  }
+  auto told = std::make_shared<Inbox<Result<T>>>(*patience.clock);
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  lane.post([told, executor, in_time = std::move(in_time)]() mutable {
+    // The inbox is let go of on its own loop.
+    asio::post(executor, [told = std::move(told), result = in_time()]() mutable {
+      told->send(std::move(result));
+    });
+  });
+  std::optional<Result<T>> result = co_await told->next(patience.deadline);
+  if (!result) co_return disk_too_late();
+  co_return std::move(*result);
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,14 @@
+#include "kv/flow/patience.hpp"
+
+namespace ouro::kv {
+
+bool Patience::over() const { return clock != nullptr && clock->now() >= deadline; }
+
+std::shared_ptr<void> Line::take_place() {
+  if (taken_->fetch_add(1) < places)
+    return {taken_.get(), [taken = taken_](void*) { taken->fetch_sub(1); }};
+  taken_->fetch_sub(1);
+  return nullptr;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,56 @@
+// What one event loop does for many keys at once, put together.
+#pragma once
+
+#include "base/lane.hpp"
+#include "engine/db.hpp"
+#include "kv/coordinator.hpp"
+#include "kv/coordinator/batch_path.hpp"
+#include "kv/feed/watch_path.hpp"
+#include "kv/replica/part.hpp"
+#include "kv/scan/list_path.hpp"
+#include "kv/scan/page_source.hpp"
+#include "runtime/peers.hpp"
+
+namespace ouro::kv {
+
+/// Batches, lists and watches for clients, and their part for other nodes: it answers the messages
+/// that are its own and hands all others on. Borrows what it is given.
+class ManyKeys final : public PeerHandler {
+ public:
+  struct Parts {
+    Collaborators with;
+    Coordinator& coordinator;  ///< Of single keys.
+    PeerHandler& others;
+    engine::Db& db;
+    Lane& lane;             ///< For lists and watches alone.
+    std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
+  };
+  explicit ManyKeys(Parts parts)
+      : others_(parts.others),
+        source_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
+                 parts.with.governor, parts.with.self}),
+        batches_(parts.with.loop.clock(), parts.with.nursery),
+        lists_({parts.with, source_}, parts.coordinator, batches_),
+        changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
+                  parts.with.self, parts.run}),
+        watches_(parts.with, changes_, source_) {}
+
+  Batcher& batcher() { return batches_; }
+  Lister& lister() { return lists_; }
+  Watcher& watcher() { return watches_; }
+
+  Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+
+  /// Nobody waits for changes any more. Before the nursery is closed.
+  void close() { changes_.close(); }
+
+ private:
+  PeerHandler& others_;
+  PageSource source_;
+  BatchPath batches_;
+  ListPath lists_;
+  FeedSource changes_;
+  WatchPath watches_;
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,85 @@
+#include "kv/model/failure.hpp"
+
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr const char* may_have_happened =
+    "the write may still take effect; read the key, or write it again";
+
+std::string count(std::size_t acknowledged, std::size_t needed) {
+  return " (" + std::to_string(acknowledged) + ", and it takes " + std::to_string(needed) + "): ";
+}
+
+Failure counted(FailureCode code, std::size_t acknowledged, std::size_t needed,
+                bool indeterminate) {
+  Failure failure;
+  failure.code = code;
+  failure.retryable = true;
+  failure.indeterminate = indeterminate;
+  failure.acknowledged = static_cast<unsigned>(acknowledged);
+  failure.needed = static_cast<unsigned>(needed);
+  return failure;
+}
+
+}  // namespace
+
+Failure invalid_request(std::string what) {
+  Failure failure;
+  failure.detail = std::move(what);
+  return failure;
+}
+
+Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
+  Failure failure = counted(FailureCode::quorum_not_met, acknowledged, needed, indeterminate);
+  failure.detail =
+      "too few replicas answer" + count(acknowledged, needed) +
+      (indeterminate ? may_have_happened : "nothing was done; try again when more nodes are up");
+  return failure;
+}
+
+Failure too_late(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
+  Failure failure = counted(FailureCode::timeout, acknowledged, needed, indeterminate);
+  failure.detail =
+      "too few replicas answered in time" + count(acknowledged, needed) +
+      (indeterminate ? may_have_happened : "try again, or allow more time with ?timeout=");
+  return failure;
+}
+
+Failure no_word(bool late) {
+  Failure failure = counted(late ? FailureCode::timeout : FailureCode::quorum_not_met, 0, 0, true);
+  failure.detail = "the node that carries the write out ";
+  failure.detail.append(late ? "did not answer in time: " : "broke off: ")
+      .append(may_have_happened);
+  return failure;
+}
+
+Failure local_failure(const Error& error) {
+  Failure failure;
+  failure.detail = error.message;
+  switch (error.code) {
+    case ErrorCode::busy:
+      failure.code = FailureCode::overloaded;
+      failure.retryable = true;
+      return failure;
+    case ErrorCode::invalid_argument:
+      failure.code = FailureCode::too_many_siblings;
+      return failure;
+    case ErrorCode::exists:
+      failure.code = FailureCode::context_required;
+      return failure;
+    case ErrorCode::denied:
+      failure.code = FailureCode::key_reused;
+      return failure;
+    default:
+      failure.code =
+          error.code == ErrorCode::no_space ? FailureCode::no_space : FailureCode::storage;
+      failure.retryable = true;
+      // What failed on its way to the disk may be there all the same.
+      failure.indeterminate = error.code == ErrorCode::io;
+      return failure;
+  }
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,105 @@
+// What does a replica hold for one key?
+#pragma once
+
+#include "base/result.hpp"
+#include "base/shared_bytes.hpp"
+#include "kv/model/dot.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/stamp.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+constexpr std::size_t sibling_count_max = 4096;  ///< In a record. Client writes are capped lower.
+constexpr std::size_t meta_size_max = 64 * 1024;
+constexpr std::size_t idempotency_key_size_max = 256;
+constexpr std::size_t receipts_max = 256;  ///< With one value.
+/// Bytes of all values of a record with what describes them: a frame between nodes takes no more.
+/// Client writes are capped lower; only merges of what was written apart can reach it.
+constexpr std::size_t record_size_max = std::size_t{48} << 20;
+
+/// What is left of a write that had an idempotency key, once its value was replaced.
+struct Receipt {
+  std::uint64_t key = 0;      ///< hash64 of the idempotency key.
+  std::uint64_t content = 0;  ///< content_hash() of the value.
+  Dot dot;
+  std::uint32_t time = 0;  ///< Of the write, in seconds since 1970; or `lapsed`.
+
+  /// It answers no retry any more, and still tells that a first attempt was replaced.
+  static constexpr std::uint32_t lapsed = 0;
+
+  bool operator==(const Receipt&) const = default;
+};
+
+/// One live value and the write that made it.
+struct Sibling {
+  Dot dot;
+  Stamp stamp;
+  std::string content_type;
+  SharedBytes value;
+  std::uint64_t expires = 0;    ///< Microseconds since 1970; 0: never.
+  std::string meta;             ///< The user's own metadata, opaque here.
+  std::string idempotency_key;  ///< Of the write, if the client gave one.
+  /// Of the latest writes that this one came after (see retries.hpp), oldest first.
+  std::vector<Receipt> receipts = {};
+  /// No value, but the remains that a delete, or the end of a value's time, leaves of writes with
+  /// idempotency keys (retries.hpp). Replicas treat it like any other; nobody is shown it.
+  bool removed = false;
+};
+
+/// Of two copies with one dot: has `theirs` ended, and `mine` not yet? Then it takes its place, so
+/// that what one reader was told to be gone is shown to no other.
+inline bool has_ended_first(const Sibling& theirs, const Sibling& mine) {
+  return theirs.removed && !mine.removed;
+}
+
+/// The live values of a key, and the dots known dead for it that the replica's clock has not seen.
+/// A dot that the clock has seen and that is not live is dead, so a delete leaves nothing behind
+/// once `rest` is empty.
+struct Object {
+  std::vector<Sibling> live;  ///< Sorted by dot, each dot once.
+  DotSet rest;
+
+  /// Nothing to keep: the key's record is removed.
+  bool empty() const noexcept { return live.empty() && rest.empty(); }
+};
+
+/// The dots of the live values.
+DotSet live_dots(const Object& object);
+
+/// Names the live set: two objects have the same digest if (and, but for a collision of 64 bits,
+/// only if) they have the same live dots, and the same of them are remains.
+std::uint64_t digest(const Object& object);
+
+/// Is the value's time over at `now` (microseconds since 1970)?
+inline bool expired(const Sibling& sibling, std::uint64_t now) {
+  return sibling.expires != 0 && sibling.expires <= now;
+}
+
+/// Bytes that a value takes in a record, about.
+std::size_t size_of(const Sibling& sibling);
+
+/// Drops the oldest values, by (stamp, dot), until the rest fits a record, and says how many. Which
+/// those are is the same on every replica in the end: the newest that fit are dropped by none.
+std::size_t cut_to_record(Object& object);
+
+/// The record of an object, on disk and on the wire (docs/formats.md, "Object record"): a head,
+/// then the values, which are shared and not copied. The record is the concatenation of the pieces.
+/// An object must keep the limits above and have its siblings in order (checked).
+std::vector<SharedBytes> encode_record(const Object& object);
+
+/// The object of a record; its values are parts of `record`. Error corruption for everything that
+/// encode_record() does not write, unsupported for a later version. Damage inside of a value cannot
+/// be seen here: blocks, log records and frames carry checksums for that.
+Result<Object> decode_record(const SharedBytes& record);
+
+/// When the last value of a record expires; 0 if one never does, if dots rest in it, or if it is
+/// damaged. Cheap where nothing expires: compactions ask it of every record.
+std::uint64_t last_expiry(std::string_view record);
+
+}  // namespace ouro::kv

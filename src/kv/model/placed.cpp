@@ -1,0 +1,88 @@
+#include "kv/model/placed.hpp"
+
+#include "base/hash.hpp"
+#include "cluster/state/families.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+bool is_bucket_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+         c == '_' || c == '-';
+}
+
+Failure invalid(std::string detail) {
+  Failure failure;
+  failure.detail = std::move(detail);
+  return failure;
+}
+
+}  // namespace
+
+std::optional<Failure> check_name(const KeyName& name) {
+  if (name.bucket.empty() || name.bucket.size() > bucket_size_max)
+    return invalid("a bucket's name has 1 to " + std::to_string(bucket_size_max) + " bytes");
+  if (!std::ranges::all_of(name.bucket, is_bucket_character))
+    return invalid("a bucket's name has letters, digits, '.', '_' and '-' only");
+  if (name.key.empty() || name.key.size() > key_size_max)
+    return invalid("a key has 1 to " + std::to_string(key_size_max) + " bytes");
+  return std::nullopt;
+}
+
+Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name) {
+  const cluster::BucketProperties& bucket = view->bucket(name.bucket);
+  const unsigned family = bucket.family();
+  const ring::Token token = ring::token_of(view->hash_seed(), name.bucket,
+                                           ring::placement_part(name.key, bucket.placement));
+  Placed placed;
+  placed.arc = {view->arc_of(token), family, view->ring().arc_count()};
+  placed.data_key = data_key({token, name.bucket, bucket.generation, name.key});
+  placed.replicas = view->replicas(placed.arc.arc, family);
+  placed.key_hash = hash64(placed.data_key);
+  const cluster::Terms terms = view->terms(name.bucket, placed.arc.arc);
+  placed.bucket = &terms.now;
+  placed.joint = &terms.joint;
+  // Where only the quorums change a write needs one of each kind, of the same nodes.
+  const cluster::ArcPhase phase = view->phase(placed.arc.arc);
+  const bool moves = phase == cluster::ArcPhase::write_both || phase == cluster::ArcPhase::read_new;
+  if (moves && placed.joint != placed.bucket && placed.replicas.joint.empty())
+    placed.replicas.joint = placed.replicas.writes;
+  placed.view = std::move(view);
+  return placed;
+}
+
+std::optional<ArcId> parted(const cluster::View& view, ArcId arc, std::string_view data_key) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return std::nullopt;
+  const std::uint32_t arcs = arc.arc_count();
+  const unsigned family = view.bucket(key->bucket, key->generation).family();
+  const ArcId now{ring::arc_of(key->token, arcs), family, arcs};
+  return now != arc && now.parent() == arc ? std::optional(now) : std::nullopt;
+}
+
+Result<ArcId> arc_for_replica(const cluster::View& view, Epoch epoch, std::string_view data_key,
+                              unsigned n, NodeId self) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return key.error();
+  if (cluster::parent_of(n) == 0 || cluster::birth_of(n) > cluster::births_max)
+    return Error{ErrorCode::corruption, "a peer asked for a key with n = " + std::to_string(n)};
+  // What was kept for this node before the bucket parted from others belongs to it all the same.
+  const ArcId named{view.arc_of(key->token), n, view.ring().arc_count()};
+  const ArcId arc = parted(view, named, data_key).value_or(named);
+  if (epoch < view.changed_at(arc.arc))
+    return Error{ErrorCode::stale_epoch,
+                 "the request is of epoch " + std::to_string(epoch) + ", and arc " +
+                     std::to_string(arc.arc) + " changed at " +
+                     std::to_string(view.changed_at(arc.arc)) + ": ask again at the newest epoch"};
+  if (!view.replicas(arc.arc, arc.n).contains(self))
+    return Error{ErrorCode::stale_epoch,
+                 "this node is no replica of arc " + std::to_string(arc.arc) + " at epoch " +
+                     std::to_string(view.epoch()) + ": ask again at the newest epoch"};
+  return arc;
+}
+
+}  // namespace ouro::kv

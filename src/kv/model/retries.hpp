@@ -1,0 +1,60 @@
+// Was this write carried out before?
+//
+// A client that got no answer sends its write again with the same idempotency key. The key is kept
+// with the value; once that is replaced, a receipt of it is kept with what took its place. So
+// whoever holds the object can tell, without a table of requests that somebody would have to clean.
+// A delete, and a value whose time is over, leave the receipts alone behind, as remains: else a
+// retry that comes late would bring the key back, or delete what was written since.
+//
+// A retry may still miss its first attempt, where that lies on a replica which is cut off. The
+// receipts tell then, when it comes back: what was replaced in one attempt is replaced in all. That
+// may be at any time, so remains stay until all members have been heard (kv/storage/expiry.hpp).
+#pragma once
+
+#include "kv/model/object.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace ouro::kv {
+
+/// So long after their write do remains answer retries, in microseconds.
+constexpr std::uint64_t remains_time = std::uint64_t{3600} * 1'000'000;
+/// A value keeps the receipts of so many writes before it, and of the last minute up to
+/// receipts_max: a key that is written to all the time must know them for as long as clients try.
+constexpr std::size_t receipts_least = 8;
+constexpr std::uint64_t receipt_seconds = 60;
+
+/// Names what a client sees of a value: its bytes, content type and metadata. 0 for a delete.
+std::uint64_t content_hash(const Sibling& value);
+
+/// What is left of a value that has ended, under its own dot and the same on every replica; of
+/// remains, these. Nothing if it knows of no idempotency key.
+std::optional<Sibling> remains_of(const Sibling& value);
+
+/// The write that carried the idempotency key of `value` before.
+struct EarlierWrite {
+  Dot dot;
+  bool same = false;  ///< It wrote what `value` would write.
+};
+
+/// Nothing if `value` has no idempotency key, or the object does not know it. Known are the writes
+/// of its live values and those of which they have receipts; of remains, and of values that have
+/// ended, only if `now` (microseconds since 1970) is within remains_time.
+std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value,
+                                         std::uint64_t now);
+
+/// The receipts for a write that comes at `now` (microseconds since 1970) after those of `live`
+/// whose dots are in `covered`.
+std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet& covered,
+                                  std::uint64_t now);
+
+/// Is there a receipt for what made this value, from this or another attempt?
+bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts);
+
+/// The values that should be gone: another attempt at the same write was replaced by what is later
+/// in `live`, or by a delete.
+DotSet replaced_attempts(const std::vector<Sibling>& live);
+
+}  // namespace ouro::kv

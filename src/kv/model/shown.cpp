@@ -1,0 +1,69 @@
+#include "kv/model/shown.hpp"
+
+#include "kv/model/retries.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// Two attempts at one write: the second did not find the first, which was under way elsewhere.
+bool same_write(const Sibling& a, const Sibling& b) {
+  return !a.idempotency_key.empty() && a.idempotency_key == b.idempotency_key && same_content(a, b);
+}
+
+bool winner_has_expired(const Object& object, std::uint64_t now) {
+  const Sibling* winner = nullptr;
+  for (const Sibling& value : object.live)
+    if (!value.removed && (winner == nullptr || later(value, *winner))) winner = &value;
+  return winner != nullptr && expired(*winner, now);
+}
+
+}  // namespace
+
+bool later(const Sibling& a, const Sibling& b) {
+  return std::tie(a.stamp, a.dot) > std::tie(b.stamp, b.dot);
+}
+
+bool same_content(const Sibling& a, const Sibling& b) {
+  return a.content_type == b.content_type && a.meta == b.meta && a.value.view() == b.value.view();
+}
+
+std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Conflicts conflicts,
+                                  std::uint64_t now) {
+  const DotSet replaced = replaced_attempts(live);
+  std::vector<const Sibling*> values;
+  for (const Sibling& sibling : live)
+    if (!sibling.removed && !replaced.contains(sibling.dot)) values.push_back(&sibling);
+  std::ranges::sort(values, [](const Sibling* a, const Sibling* b) { return later(*a, *b); });
+  // The first attempt at a write stands for all.
+  for (auto value = values.begin(); value != values.end();) {
+    const auto again = [&](const Sibling* earlier) { return same_write(**value, *earlier); };
+    value = std::any_of(value + 1, values.end(), again) ? values.erase(value) : value + 1;
+  }
+  if (conflicts == cluster::Conflicts::lww && values.size() > 1) values.resize(1);
+  std::erase_if(values, [now](const Sibling* value) { return expired(*value, now); });
+  return values;
+}
+
+std::size_t drop_expired(Object& object, cluster::Conflicts conflicts, std::uint64_t now) {
+  const bool all = conflicts == cluster::Conflicts::lww && winner_has_expired(object, now);
+  std::size_t dropped = 0;
+  for (auto value = object.live.begin(); value != object.live.end();) {
+    if (value->removed || !(all || expired(*value, now))) {
+      ++value;
+      continue;
+    }
+    ++dropped;
+    if (std::optional<Sibling> remains = remains_of(*value))
+      *value++ = std::move(*remains);
+    else
+      value = object.live.erase(value);
+  }
+  return dropped;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,97 @@
+#include "kv/model/targets.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace ouro::kv {
+namespace {
+
+constexpr Duration time_that_counts = std::chrono::milliseconds(1);
+// What a second round counts for at most: rather an answer that may be old than a much slower one.
+constexpr Duration worth_a_round = std::chrono::milliseconds(10);
+
+/// Small differences do not count: else all keys' reads would go to one node, until it is slower.
+void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected,
+                  const Behind& behind) {
+  struct Candidate {
+    NodeId node;
+    Duration time;
+    bool behind;
+  };
+  std::vector<Candidate> candidates;  // asked once: what is told of them may change meanwhile
+  Duration quickest = worth_a_round;  // of the other nodes that are not behind
+  for (const NodeId node : nodes) {
+    candidates.push_back({node, expected(node), node != self && behind && behind(node)});
+    const Candidate& last = candidates.back();
+    if (node != self && !last.behind) quickest = std::min(quickest, last.time);
+  }
+  // What the others have and this one has not is asked for again.
+  for (Candidate& each : candidates)
+    if (each.behind) each.time = 2 * std::max(each.time, quickest) + time_that_counts;
+  std::ranges::stable_sort(candidates, {}, [](const Candidate& candidate) {
+    return std::bit_width(static_cast<std::uint64_t>(candidate.time / time_that_counts));
+  });
+  std::ranges::transform(candidates, nodes.begin(), &Candidate::node);
+}
+
+}  // namespace
+
+std::size_t quorum_size(unsigned requested, std::size_t replicas) {
+  return requested != 0 ? requested : replicas / 2 + 1;
+}
+
+Outcome<std::size_t> checked_quorum(std::string_view name, std::optional<unsigned> requested,
+                                    unsigned bucket_default, std::size_t replicas) {
+  const std::size_t size = requested ? *requested : quorum_size(bucket_default, replicas);
+  if (size >= 1 && size <= replicas) return size;
+  Failure failure;
+  failure.code = FailureCode::invalid_argument;
+  failure.detail = std::string(name) + " is " + std::to_string(size) + " but must be from 1 to " +
+                   std::to_string(replicas) + ", the number of replicas of this key";
+  if (!requested) failure.detail += "; it is the bucket's setting, so change that";
+  return failure;
+}
+
+Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketProperties& bucket,
+                                  std::size_t replicas) {
+  const Outcome<std::size_t> r = checked_quorum("r", request.r, bucket.r, replicas);
+  if (!r) return r.error();
+  ReadDemands demands{*r, request.pr.value_or(bucket.pr)};
+  if (demands.pr > 0) {
+    const Outcome<std::size_t> pr = checked_quorum("pr", request.pr, bucket.pr, replicas);
+    if (!pr) return pr.error();
+  }
+  if (request.r && request.pr && *request.pr > *request.r) {
+    Failure failure;
+    failure.detail = "pr is " + std::to_string(*request.pr) + " and r is " +
+                     std::to_string(*request.r) +
+                     ", but primaries are counted among r: ask for a larger r";
+    return failure;
+  }
+  demands.r = std::max(demands.r, demands.pr);
+  return demands;
+}
+
+std::vector<NodeId> order_for_read(std::span<const NodeId> preference_list, NodeId self,
+                                   const Reachable& reachable, const Expected& expected,
+                                   const Behind& behind) {
+  std::vector<NodeId> order(preference_list.begin(), preference_list.end());
+  std::stable_partition(order.begin(), order.end(), [self](NodeId node) { return node == self; });
+  const auto away = std::stable_partition(
+      order.begin(), order.end(), [&](NodeId node) { return node == self || reachable(node); });
+  sort_by_time(std::span(order.begin(), away), self, expected, behind);
+  return order;
+}
+
+std::vector<NodeId> write_coordinators(std::span<const NodeId> preference_list, NodeId self,
+                                       const Reachable& reachable) {
+  std::vector<NodeId> candidates;
+  for (const NodeId node : preference_list)
+    if (node == self || reachable(node)) candidates.push_back(node);
+  return candidates;
+}
+
+}  // namespace ouro::kv

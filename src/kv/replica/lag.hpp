@@ -1,0 +1,52 @@
+// Which arcs may other owners know more of than this node?
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/published.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/replica/ledger.hpp"
+#include "runtime/clock.hpp"
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <span>
+#include <vector>
+
+namespace ouro::kv {
+
+/// A node that was away, for a crash, a pause or a broken road, lacks what the others took
+/// meanwhile until hints and exchanges have brought it. A write without a context replaces what its
+/// coordinator holds: over an outdated copy it would replace too little and leave siblings, or a
+/// delete would leave the newer value. So whoever coordinates looks first whether the arc is
+/// behind.
+///
+/// Told by anti-entropy on the arcs' home loop; asked on any thread.
+class Lag {
+ public:
+  /// Regularly, before `peer` is compared with. If nothing was heard of it for some seconds it may
+  /// have taken anything in the arcs that it shares with this node.
+  void look(NodeId peer, std::span<const ArcId> shared, Instant now);
+  /// The clocks of an arc were compared; `here` is what this node lacks of it.
+  void compared(NodeId peer, ArcId arc, const Missing& here, Instant now);
+  /// The ring has changed: `shared` is what this node has in common with each peer now.
+  void keep(const std::map<NodeId, std::vector<ArcId>>& shared);
+  /// Makes what it was told visible to others.
+  void publish();
+
+  /// May somebody who can be reached have taken writes of the arc, while this node was away, that
+  /// are not here yet?
+  bool behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const;
+
+ private:
+  using Peers = std::map<ArcId, std::vector<NodeId>>;
+
+  std::map<NodeId, Instant> heard_;
+  // Since contact was lost: the arcs, and when each was compared first after that.
+  std::map<NodeId, std::map<ArcId, Instant>> open_;
+  bool changed_ = false;
+  std::atomic<bool> any_{false};
+  Published<Peers> published_;
+};
+
+}  // namespace ouro::kv

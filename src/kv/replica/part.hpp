@@ -1,0 +1,41 @@
+// What the parts of the store on one event loop work with.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "kv/flow/governor.hpp"
+#include "kv/flow/hot_keys.hpp"
+#include "kv/flow/peer_watch.hpp"
+#include "kv/flow/slow_requests.hpp"
+#include "kv/flow/statistics.hpp"
+#include "kv/model/clock_check.hpp"
+#include "kv/replica/homes.hpp"
+#include "kv/storage/local_reader.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+namespace ouro::kv {
+
+class HintDesk;
+
+/// Borrowed; all of it outlives the parts.
+struct Collaborators {
+  NodeId self{};
+  const cluster::Metadata& metadata;
+  Loop& loop;
+  LocalReader& reader;
+  Homes& homes;
+  Nursery& nursery;        ///< For what goes on after the client was answered.
+  Statistics& statistics;  ///< To be added to wherever something happens.
+  HotKeys& hot_keys;
+  SlowRequests& slow_requests;
+  ForegroundGovernor& governor;
+  HintDesk& hints;
+  PeerWatch& watch;
+  HedgeBudget& hedges;
+  ClockCheck& clocks;
+
+  /// By which it is decided what has expired to clients.
+  WallTime time() const { return clocks.span().earliest; }
+};
+
+}  // namespace ouro::kv

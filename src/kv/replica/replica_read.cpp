@@ -1,0 +1,68 @@
+#include "kv/replica/replica_read.hpp"
+
+#include "kv/model/placed.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/model/stamp.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+namespace {
+
+bool never_expires(const Sibling& sibling) { return sibling.expires == 0; }
+
+// Whose clock nobody has looked at yet drops nothing: the reader hides what has expired to it.
+// Where nobody else has copies nobody tells.
+WallTime time_to_drop(const Collaborators& with, ArcId arc, WallTime as_of) {
+  const bool alone = with.metadata.view()->replicas(arc.arc, arc.n).writes.size() == 1;
+  const bool known = alone || !with.clocks.heard_none();
+  return judged_at(as_of, known ? with.clocks.time_to_drop() : 0);
+}
+
+// How many values that was.
+Result<std::size_t> leave_out_expired(const Collaborators& with, ArcId arc,
+                                      const std::string& data_key, WallTime as_of, Object& object) {
+  // What was looked up under its old name may have been counted apart meanwhile.
+  const std::shared_ptr<const cluster::View> view = with.metadata.view();
+  if (view->youngest() != 0 && parted(*view, arc, data_key))
+    return Error{ErrorCode::stale_epoch, "the key's bucket has other replicas now: ask again"};
+  if (std::ranges::all_of(object.live, never_expires)) return std::size_t{0};
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return key.error();
+  const cluster::Conflicts conflicts = view->bucket(key->bucket, key->generation).conflicts;
+  return drop_expired(object, conflicts, time_to_drop(with, arc, as_of));
+}
+
+}  // namespace
+
+WallTime judged_at(WallTime asked, WallTime here) {
+  return asked == 0 ? here : std::min(asked, here + HybridClock::max_ahead);
+}
+
+std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
+                                           const std::string& data_key, WallTime as_of) {
+  Result<LocalObject> local = with.reader.read_cached(arc, data_key);
+  if (!local) return std::nullopt;
+  const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
+  if (!expired || *expired > 0) return std::nullopt;
+  return std::move(*local);
+}
+
+Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
+                                       WallTime as_of, Instant deadline) {
+  const Patience patience{&with.loop.clock(), deadline};
+  Result<LocalObject> local = co_await with.reader.read(arc, data_key, patience);
+  if (!local && local.error().code == ErrorCode::busy)
+    with.statistics.refusals[Refusal::reads].add();
+  if (!local) co_return local;
+  const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
+  if (!expired) co_return expired.error();
+  if (*expired == 0) co_return local;
+  // If it fails the value is dropped by the next who asks; this answer is right all the same.
+  const WallTime now = time_to_drop(with, arc, as_of);
+  static_cast<void>(co_await with.homes.expire(arc, std::move(data_key), now));
+  co_return local;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,57 @@
+// Where on the ring does this node have keys of a bucket?
+//
+// Keys lie by token, so those of a small bucket are spread among all others. The table `clocks` has
+// a row for each bucket and each of 2^14 stretches of the ring in which the node has had a key of
+// it: whoever lists the bucket reads these stretches only. A row is written with each key that
+// comes into being (mostly once more the same) and stays until the bucket is dropped; so a stretch
+// may be empty by now, but none is missing.
+#pragma once
+
+#include "base/result.hpp"
+#include "cluster/state/view.hpp"
+#include "engine/db.hpp"
+#include "kv/storage/transfer_scan.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// The row of the table `clocks` that belongs to a key of the table `data`; its value is empty.
+/// Nothing for what is no data key.
+std::string place_row(std::string_view data_key);
+
+/// The parts of `range` (of the table `data`) outside of which there is no key of the bucket,
+/// ascending; all of it while is_indexed() is false. `at` gives the state to look at.
+Result<std::vector<engine::Range>> places_of(const ArcSnapshot& at, std::string_view bucket,
+                                             std::uint64_t generation, engine::Range range);
+
+/// Have all keys their rows, here and in the table `names` (kv/storage/names.hpp)? Not in a
+/// directory that an earlier build has written, until it was read through once.
+Result<bool> is_indexed(engine::Db& db, engine::ReadOptions options = {});
+
+/// Has that done anew, for rows may have been lost: lists would leave their keys out.
+void forget_index(engine::Batch& batch);
+
+/// A part of that: blocking, of bounded work.
+struct IndexPiece {
+  engine::Batch batch;
+  std::string next;  ///< Where to go on; empty: this was the last piece, and all are indexed.
+};
+Result<IndexPiece> index_piece(engine::Db& db, const std::string& start, const ScanLimits& limits);
+
+/// Has the node had a key of the bucket, in any of its generations that are not swept yet?
+Result<bool> has_places(engine::Db& db, std::string_view bucket);
+
+/// The names of the buckets that this node has had keys of since they were made, each once, at most
+/// `most`, without the nodes' own. Blocking: a seek for each.
+Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::View& view,
+                                              std::size_t most);
+
+/// Removes the rows of buckets that were dropped.
+Result<engine::Batch> without_dropped(engine::Db& db, const cluster::View& view);
+
+}  // namespace ouro::kv

@@ -1,0 +1,38 @@
+// When may a value whose time is over be thrown away?
+#pragma once
+
+#include "kv/model/object.hpp"
+#include "runtime/clock.hpp"
+
+#include <atomic>
+#include <string_view>
+
+namespace ouro::kv {
+
+/// What compactions go by: they leave out records of which every value had expired some time ago.
+/// That is dropping them at their stamp (rule R18), only later, and costs nothing more. One for a
+/// node; for any thread.
+class ExpiryHorizon {
+ public:
+  /// Later than clocks may differ, so that no reader still counts on what is gone.
+  static constexpr WallTime delay = 120'000'000;
+
+  /// The node's wall clock says `now`. The horizon never moves back.
+  void advance(WallTime now);
+  WallTime time() const { return horizon_.load(); }
+
+  /// This node has all that any member had when time() was `then`. So no first attempt at a write
+  /// can come any more for which remains of before would be needed (kv/model/retries.hpp).
+  void heard_all(WallTime then) { heard_.store(then); }
+
+  /// Have all its values expired, and does nobody need their remains?
+  bool passed(std::string_view record) const;
+  /// `last`: of last_expiry().
+  bool reached(WallTime last) const { return last != 0 && last <= horizon_.load(); }
+
+ private:
+  std::atomic<WallTime> horizon_ = 0;
+  std::atomic<WallTime> heard_ = 0;
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,230 @@
+#include "kv/storage/halving.hpp"
+
+#include "kv/flow/committed.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/storage/tables.hpp"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::size_t rows_max = 2048;
+constexpr unsigned any_bits = 32;
+constexpr std::size_t batch_bytes = std::size_t{1} << 20;
+
+/// A dot is in the logs of both halves: one names its key, the other says that it needs none.
+Status add_change(engine::Batch& batch, std::string_view row, std::string_view data_key) {
+  const Result<ChangeKey> change = parse_change_key(row);
+  if (!change) return change.error();
+  std::optional<ArcId> of;
+  if (!data_key.empty()) {
+    const Result<DataKey> key = parse_data_key(data_key);
+    if (!key) return key.error();
+    of = half_of(change->arc, key->token);
+  }
+  for (const ring::Arc which : {0, 1}) {
+    const ArcId half = change->arc.half(which);
+    batch.put(changes_table, change_key(half, change->dot),
+              of == half ? data_key : std::string_view());
+  }
+  batch.remove(changes_table, row);
+  return {};
+}
+
+Status add_mark(engine::Batch& batch, ArcId whole, std::string_view row) {
+  const Result<std::string_view> marked = parse_rest_key(row);
+  if (!marked) return marked.error();
+  const Result<DataKey> key = parse_data_key(*marked);
+  if (!key) return key.error();
+  batch.put(clocks_table, rest_key(half_of(whole, key->token), *marked), std::string_view());
+  batch.remove(clocks_table, row);
+  return {};
+}
+
+using RowsOfArcs = std::map<ArcId, ArcRows>;
+
+/// Calls visit(ArcId, value) for the rows of one kind that belong to arcs of fewer than 2^bits.
+template <class Parse, class Visit>
+Status for_each_coarse(engine::Db& db, const std::string& prefix, unsigned bits, Parse parse,
+                       Visit visit) {
+  const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+    const Result<ArcId> arc = parse(rows->key());
+    if (!arc) return arc.error();
+    if (arc->bits >= bits) continue;
+    if (const Status visited = visit(*arc, rows->value()); !visited) return visited;
+  }
+  return rows->status();
+}
+
+/// Some of the arcs that are stored whole and must be cut; none, if all is well.
+Result<RowsOfArcs> coarse_arcs(engine::Db& db, unsigned bits) {
+  RowsOfArcs arcs;
+  const auto add_clock = [&](ArcId arc, std::string_view value) -> Status {
+    Result<DotSet> clock = decode_clock(value, &arcs[arc].parted);
+    if (!clock) return clock.error();
+    arcs[arc].clock = std::move(*clock);
+    return {};
+  };
+  const auto add_stream = [&](ArcId arc, std::string_view value) -> Status {
+    Result<Passed> passed = Passed::decode(value);
+    if (!passed) return passed.error();
+    arcs[arc].passed = std::move(*passed);
+    return {};
+  };
+  const auto add_drop = [&](ArcId arc, std::string_view) -> Status {
+    arcs[arc].dropping = true;
+    return {};
+  };
+  Status read = for_each_coarse(db, clock_prefix(), bits, parse_clock_key, add_clock);
+  if (read) read = for_each_coarse(db, stream_prefix(), bits, parse_stream_key, add_stream);
+  if (read) read = for_each_coarse(db, drop_prefix(), bits, parse_drop_key, add_drop);
+  if (!read) return read.error();
+  return arcs;
+}
+
+/// The coarsest arc whose log is still to be given to its halves.
+Result<std::optional<ArcId>> marked_arc(engine::Db& db) {
+  std::optional<ArcId> found;
+  const auto coarsest = [&](ArcId arc, std::string_view) -> Status {
+    if (!found || arc.bits < found->bits) found = arc;
+    return {};
+  };
+  const Status read = for_each_coarse(db, halved_prefix(), any_bits, parse_halved_key, coarsest);
+  if (!read) return read.error();
+  return found;
+}
+
+/// Cuts all arcs that are stored too coarse once; none, if there are none.
+Result<std::vector<engine::Batch>> next_cuts(engine::Db& db, unsigned bits) {
+  const Result<RowsOfArcs> arcs = coarse_arcs(db, bits);
+  if (!arcs) return arcs.error();
+  std::vector<engine::Batch> batches;
+  for (const auto& [whole, rows] : *arcs) {
+    if (batches.empty() || batches.back().size() > batch_bytes) batches.emplace_back();
+    cut_in_two(batches.back(), whole, rows);
+  }
+  return batches;
+}
+
+/// How fine the arcs are that have been cut already: a crash may have come in between.
+Result<unsigned> finest(engine::Db& db, unsigned bits) {
+  const auto note = [&bits](ArcId arc, std::string_view) -> Status {
+    bits = std::max<unsigned>(bits, arc.bits);
+    return {};
+  };
+  Status read = for_each_coarse(db, clock_prefix(), any_bits, parse_clock_key, note);
+  if (read) read = for_each_coarse(db, stream_prefix(), any_bits, parse_stream_key, note);
+  if (read) read = for_each_coarse(db, drop_prefix(), any_bits, parse_drop_key, note);
+  if (!read) return read.error();
+  return bits;
+}
+
+}  // namespace
+
+ArcId half_of(ArcId whole, ring::Token token) {
+  return whole.half(ring::arc_of(token, 2 * whole.arc_count()) & 1);
+}
+
+void cut_in_two(engine::Batch& batch, ArcId whole, const ArcRows& rows) {
+  if (rows.empty()) return;
+  // A stream that was under way begins anew in each half; what it brought stays known.
+  Passed passed = rows.passed;
+  passed.restart();
+  for (const ring::Arc which : {0, 1}) {
+    const ArcId half = whole.half(which);
+    if (rows.clock)
+      batch.put(clocks_table, clock_key(half), encode_clock(*rows.clock, rows.parted));
+    if (!passed.empty()) batch.put(clocks_table, stream_key(half), passed.encode());
+    if (rows.dropping) batch.put(clocks_table, drop_key(half), std::string_view());
+  }
+  batch.remove(clocks_table, clock_key(whole));
+  batch.remove(clocks_table, stream_key(whole));
+  batch.remove(clocks_table, drop_key(whole));
+  batch.put(clocks_table, halved_key(whole), std::string_view());
+}
+
+namespace {
+
+/// A part of what is left once an arc was cut in two.
+struct LogPiece {
+  engine::Batch batch;  ///< To be committed; the last one takes away the mark as well.
+  std::string next;     ///< Where the log goes on; empty: this is the last piece.
+};
+
+/// Blocking, of bounded work. `from` is empty or the `next` of the piece before.
+Result<LogPiece> next_piece(engine::Db& db, ArcId whole, const std::string& from) {
+  LogPiece piece;
+  std::size_t rows = 0;
+  const std::string log = change_prefix(whole);
+  const auto changes = db.scan(changes_table, {from.empty() ? log : from, prefix_end(log)});
+  for (changes->seek_to_first(); changes->valid(); changes->next(), ++rows) {
+    if (rows == rows_max) {
+      piece.next = changes->key();
+      return piece;
+    }
+    if (const Status added = add_change(piece.batch, changes->key(), changes->value()); !added)
+      return added.error();
+  }
+  if (const Status status = changes->status(); !status) return status.error();
+
+  const std::string rests = rest_prefix(whole);
+  const auto marks = db.scan(clocks_table, {rests, prefix_end(rests)});
+  for (marks->seek_to_first(); marks->valid(); marks->next())
+    if (const Status added = add_mark(piece.batch, whole, marks->key()); !added)
+      return added.error();
+  if (const Status status = marks->status(); !status) return status.error();
+  piece.batch.remove(clocks_table, halved_key(whole));
+  return piece;
+}
+
+}  // namespace
+
+Task<Status> move_log(engine::Db& db, Lane& lane, ArcId whole) {
+  std::string from;
+  do {
+    auto work = [&db, whole, from] { return next_piece(db, whole, from); };
+    auto looking = on_lane<LogPiece>(lane, std::move(work));
+    Result<LogPiece> piece = co_await std::move(looking);
+    if (!piece) co_return piece.error();
+    const Status moved = co_await committed(db, std::move(piece->batch), engine::Durability::disk);
+    if (!moved) co_return moved;
+    from = std::move(piece->next);
+  } while (!from.empty());
+  co_return Status();
+}
+
+Task<Result<unsigned>> cut_stored_arcs(engine::Db& db, Lane& lane, unsigned bits) {
+  auto measure = [&db, bits] { return finest(db, bits); };
+  auto measuring = on_lane<unsigned>(lane, std::move(measure));
+  const Result<unsigned> found = co_await std::move(measuring);
+  if (!found) co_return found.error();
+  bits = *found;
+  while (true) {
+    auto work = [&db, bits] { return next_cuts(db, bits); };
+    auto looking = on_lane<std::vector<engine::Batch>>(lane, std::move(work));
+    Result<std::vector<engine::Batch>> cuts = co_await std::move(looking);
+    if (!cuts) co_return cuts.error();
+    if (cuts->empty()) break;
+    for (engine::Batch& batch : *cuts) {
+      const Status cut = co_await committed(db, std::move(batch), engine::Durability::disk);
+      if (!cut) co_return cut.error();
+    }
+  }
+  while (true) {
+    auto work = [&db] { return marked_arc(db); };
+    auto looking = on_lane<std::optional<ArcId>>(lane, std::move(work));
+    const Result<std::optional<ArcId>> marked = co_await std::move(looking);
+    if (!marked) co_return marked.error();
+    if (!*marked) co_return bits;
+    const Status moved = co_await move_log(db, lane, **marked);
+    if (!moved) co_return moved.error();
+  }
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,47 @@
+// How everything that a node has of an arc is given to its two halves.
+//
+// When the cluster doubles its arcs no data moves: both halves of an arc have the owners that it
+// had, objects are found by token, and only what is kept once for each arc must be there for both
+// halves. Clock, stream record and the mark of a removal go to both at one moment: from then on the
+// halves mint and see dots apart. The dot log and the marks of keys with a rest follow in batches;
+// until they are there nobody is told differences from the log (docs/topology.md, "Twice as many
+// arcs"). Pure but for reads of the engine.
+#pragma once
+
+#include "base/lane.hpp"
+#include "base/result.hpp"
+#include "engine/db.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/passed.hpp"
+#include "kv/model/storage_key.hpp"
+#include "runtime/task.hpp"
+
+#include <optional>
+
+namespace ouro::kv {
+
+/// The half of an arc that has a token of it.
+ArcId half_of(ArcId whole, ring::Token token);
+
+/// What is kept once for an (arc, N).
+struct ArcRows {
+  std::optional<DotSet> clock;
+  unsigned parted = 0;  ///< As in encode_clock().
+  Passed passed;
+  bool dropping = false;
+
+  bool empty() const { return !clock && passed.empty() && !dropping; }
+};
+
+/// Adds the changes that cut `whole` in two: they belong into one batch.
+void cut_in_two(engine::Batch& batch, ArcId whole, const ArcRows& rows);
+
+/// Does what is left after that: gives the dot log and the marks of `whole`, to which nobody may
+/// write any more, to its halves. May be cut off anywhere and called again.
+Task<Status> move_log(engine::Db& db, Lane& lane, ArcId whole);
+
+/// Cuts what the database has until all of it belongs to arcs of one ring with at least 2^bits, and
+/// finishes what an earlier run began. Answers the ring's bits. Before the home loops read it.
+Task<Result<unsigned>> cut_stored_arcs(engine::Db& db, Lane& lane, unsigned bits);
+
+}  // namespace ouro::kv

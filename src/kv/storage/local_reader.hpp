@@ -1,0 +1,68 @@
+// What this node durably holds of a key.
+#pragma once
+
+#include "base/lane.hpp"
+#include "base/result.hpp"
+#include "engine/db.hpp"
+#include "kv/flow/patience.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
+#include "runtime/task.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <string>
+
+namespace ouro::kv {
+
+/// An object and the clock of its arc, from one and the same durable state: the clock never covers
+/// a dot whose effect the object lacks (rule R7).
+struct LocalObject {
+  Object object;  ///< Its rest also has what streams of the arc passed over (kv/model/passed.hpp).
+  DotSet seen;
+  DotSet passed;  ///< That part of the rest.
+};
+
+/// Reads at any loop's request. Safe to use from every loop; memory and page cache answer on the
+/// caller's thread, the disk on `lane`, which ends before this does.
+class LocalReader {
+ public:
+  LocalReader(engine::Db& db, Lane& lane) : db_(db), lane_(lane) {}
+
+  /// Error busy when too many reads wait for the disk; timeout as soon as patience is over;
+  /// stale_epoch when the arc was cut in two; corruption and io as the engine tells them.
+  Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Patience patience = {});
+  /// What memory and page cache tell at once; error would_block if they cannot.
+  Result<LocalObject> read_cached(ArcId arc, const std::string& data_key) {
+    return read_now(arc, data_key, ReadMode::cached);
+  }
+
+  /// More (or fewer) arcs have a stream row from now on: reads look for it while there are any.
+  /// Told before the first row of an arc is written and after the last is gone.
+  void stream_rows_changed(int by) { stream_rows_.fetch_add(by); }
+
+  /// The ring has 2^bits arcs from now on, and nothing is stored yet under the names of the new
+  /// ones. Any loop may be the first to know.
+  void ring_has(unsigned bits);
+  /// All that is stored has names of a ring of at least 2^bits arcs. Before the first read.
+  void stored_from(unsigned bits) { oldest_bits_ = bits; }
+
+ private:
+  struct Rows;
+  Result<LocalObject> read_now(ArcId arc, const std::string& data_key, ReadMode mode);
+  Result<Rows> own_rows(ArcId arc, const std::string& data_key, ReadMode mode);
+  Result<Rows> inherited_rows(ArcId arc, const std::string& data_key, ReadMode mode);
+  Result<Rows> rows_of(ArcId arc, const std::string& data_key, ReadMode mode);
+  Result<Rows> shared_rows(ArcId arc, const std::string& data_key, ReadMode mode);
+
+  engine::Db& db_;
+  Lane& lane_;
+  Line line_;
+  std::atomic<int> stream_rows_ = 0;
+  std::atomic<unsigned> newest_bits_ = 0;
+  unsigned oldest_bits_ = 0;
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,80 @@
+#include "kv/storage/names.hpp"
+
+#include "base/coding.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/storage/tables.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+namespace {
+
+/// As last_expiry() says of the object's record.
+std::uint64_t expiry_of(const Object& object) {
+  std::uint64_t last = 0;
+  for (const Sibling& sibling : object.live) {
+    if (sibling.expires == 0) return 0;
+    last = std::max(last, sibling.expires);
+  }
+  return object.rest.empty() ? last : 0;
+}
+
+void put_row(engine::Batch& batch, std::string_view data_key, std::uint64_t expires) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return;
+  const std::string row = names_prefix(key->bucket, key->generation).append(key->key);
+  batch.put(names_table, row, encode_name({key->token, expires}));
+}
+
+}  // namespace
+
+std::string names_prefix(std::string_view bucket, std::uint64_t generation) {
+  std::string row;
+  put_sized(row, bucket);
+  put_varint(row, generation);
+  return row;
+}
+
+std::string name_row(std::string_view data_key) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return {};
+  return names_prefix(key->bucket, key->generation).append(key->key);
+}
+
+std::string encode_name(const NameEntry& entry) {
+  std::string value;
+  put_big64(value, entry.token);
+  if (entry.expires != 0) put_varint(value, entry.expires);
+  return value;
+}
+
+Result<NameEntry> decode_name(std::string_view value) {
+  Reader reader(value);
+  NameEntry entry;
+  entry.token = reader.big64();
+  if (!reader.rest().empty()) entry.expires = reader.varint();
+  if (!reader.finished())
+    return Error{ErrorCode::corruption, "table names: a row does not say where its key lies"};
+  return entry;
+}
+
+void put_name(engine::Batch& batch, std::string_view data_key, const Object& before,
+              const Object& after) {
+  if (after.empty()) {
+    if (!before.empty()) remove_name(batch, data_key);
+    return;
+  }
+  // A name whose time was over may be gone already: it comes with each new time.
+  const std::uint64_t expires = expiry_of(after);
+  if (before.empty() || expiry_of(before) != expires) put_row(batch, data_key, expires);
+}
+
+void put_name(engine::Batch& batch, std::string_view data_key, std::string_view record) {
+  put_row(batch, data_key, last_expiry(record));
+}
+
+void remove_name(engine::Batch& batch, std::string_view data_key) {
+  if (const std::string row = name_row(data_key); !row.empty()) batch.remove(names_table, row);
+}
+
+}  // namespace ouro::kv

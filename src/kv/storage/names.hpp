@@ -1,0 +1,43 @@
+// Which keys of a bucket does this node have, in the order of their names?
+//
+// Keys lie by token, which scatters them. The table `names` has a row for each, by bucket and name,
+// that says where it lies: so a list reads as many rows as it tells keys, however large the bucket
+// is. A row comes into being with its key and goes with it, in the same batch; so none is missing.
+// One may be left over for a while where a key went without a batch, because its time was over.
+#pragma once
+
+#include "base/result.hpp"
+#include "engine/batch.hpp"
+#include "kv/model/object.hpp"
+#include "ring/token.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace ouro::kv {
+
+/// What the row of a name says.
+struct NameEntry {
+  ring::Token token = 0;
+  std::uint64_t expires = 0;  ///< When the last value of the key expires; 0: one never does.
+
+  bool operator==(const NameEntry&) const = default;
+};
+
+/// All names of a bucket begin with it, and go on with the key.
+std::string names_prefix(std::string_view bucket, std::uint64_t generation);
+/// The row that belongs to a key of the table `data`; empty for what is no data key.
+std::string name_row(std::string_view data_key);
+
+std::string encode_name(const NameEntry& entry);
+Result<NameEntry> decode_name(std::string_view value);
+
+/// Adds to `batch` what the change of a key from `before` to `after` means for its name.
+void put_name(engine::Batch& batch, std::string_view data_key, const Object& before,
+              const Object& after);
+/// The name of a key that is there already.
+void put_name(engine::Batch& batch, std::string_view data_key, std::string_view record);
+void remove_name(engine::Batch& batch, std::string_view data_key);
+
+}  // namespace ouro::kv

@@ -1,0 +1,108 @@
+#include "kv/transfer/hand_over.hpp"
+
+#include "kv/replica/homes.hpp"
+#include "kv/wire/wire.hpp"
+#include "kv/wire/wire_parts.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// A node that ends waits for the answer.
+constexpr Duration taken_within = std::chrono::seconds(5);
+
+/// Who sends it is the source.
+Message encode_take(const PullOrder& order) {
+  std::string meta;
+  wire_parts::put_arc(meta, order.arc);
+  put_fixed(meta, order.epoch);
+  put_fixed(meta, static_cast<std::uint8_t>(order.may_stream));
+  return wire_parts::message_of(HandOverKind::take, std::move(meta));
+}
+
+Result<PullOrder> decode_take(const Message& message) {
+  Reader reader(message.meta);
+  PullOrder order;
+  order.arc = wire_parts::read_arc(reader);
+  order.epoch = reader.fixed<Epoch>();
+  order.may_stream = reader.fixed<std::uint8_t>() != 0;
+  if (!reader.finished()) return wire_parts::malformed(message);
+  return order;
+}
+
+Message encode_take_reply(const Status& taken) {
+  std::string meta = taken ? std::string(1, '\0') : wire_parts::error_bytes(taken.error());
+  return wire_parts::message_of(HandOverKind::take_reply, std::move(meta));
+}
+
+Status check_heir(const Heir& heir, const PullOrder& order) {
+  const cluster::View& view = *heir.view;
+  const ArcId arc = order.arc;
+  const bool known = arc.arc_count() == view.ring().arc_count() && arc.arc < arc.arc_count();
+  if (known && view.changed_at(arc.arc) == order.epoch &&
+      view.replicas(arc.arc, arc.n).contains(heir.self))
+    return {};
+  return Error{ErrorCode::stale_epoch, "the nodes do not agree on who owns the arc: ask again"};
+}
+
+Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
+  const Instant deadline = loop.clock().now() + taken_within;
+  const Result<Message> reply =
+      co_await loop.peers().call(owner, PeerLane::bulk, encode_take(order), deadline);
+  if (!reply) co_return reply.error();
+  if (!wire_parts::is(*reply, HandOverKind::take_reply)) co_return wire_parts::malformed(*reply);
+  Reader reader(reply->meta);
+  StrictReader strict(reader);
+  co_return wire_parts::read_error(*reply, reader, strict);
+}
+
+}  // namespace
+
+Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
+                       ArcId arc) {
+  const cluster::Replicas owners = view->replicas(arc.arc, arc.n);
+  if (owners.reads.empty() || home.dropping(arc)) co_return Status();
+  Status taken = Error{ErrorCode::unreachable, "no owner of the arc can be reached"};
+  PullOrder order;
+  order.arc = arc;
+  order.epoch = view->changed_at(arc.arc);
+  // One owner may lag while the next has all: nothing is streamed before all were asked.
+  for (const bool may_stream : {false, true}) {
+    order.may_stream = may_stream;
+    for (const NodeId owner : owners.reads) {
+      // Who loses the arc in the running change may be gone before it has handed it on.
+      const bool keeps = view->phase(arc.arc) != cluster::ArcPhase::write_both ||
+                         owners.joint.empty() || std::ranges::count(owners.joint, owner) > 0;
+      if (!keeps || !loop.peers().reachable(owner)) continue;
+      taken = co_await ask_to_take(loop, owner, order);
+      if (taken) co_return taken;
+    }
+  }
+  co_return taken;
+}
+
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline) {
+  Result<PullOrder> order = decode_take(request);
+  if (!order) co_return refusal();
+  if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);
+  order->source = from;
+  order->deadline = deadline;
+  bool source_failed = false;
+  const Result<Pulled> pulled = co_await heir.homes.pull(*order, &source_failed);
+  Status taken;
+  if (pulled && pulled->stream_needed)
+    taken = Error{ErrorCode::busy, "the dot log does not tell what is missing"};
+  // What the source cannot read no later try will bring.
+  if (!pulled && source_failed && pulled.error().code == ErrorCode::corruption)
+    heir.statistics.hand_overs_damaged.add();
+  else if (!pulled)
+    taken = pulled.error();
+  co_return encode_take_reply(taken);
+}
+
+}  // namespace ouro::kv

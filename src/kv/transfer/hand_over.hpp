@@ -1,0 +1,46 @@
+// May a node let go of an arc that is not its own any more?
+//
+// An arc moves without an old owner that is dead or silent, where the others meet every write that
+// had its bucket's W. But a client may have asked for less, and then that node has the only copy.
+// So it keeps the arc until an owner has pulled from it, which is over at once where nothing is
+// missing. (Rule R15 of the replication model; no boot is closed meanwhile. Messages:
+// docs/formats.md, "Comparison messages".)
+#pragma once
+
+#include "base/result.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/flow/statistics.hpp"
+#include "kv/model/storage_key.hpp"
+#include "runtime/message.hpp"
+#include "runtime/task.hpp"
+#include "runtime/world.hpp"
+
+#include <cstdint>
+#include <memory>
+
+namespace ouro::kv {
+
+class HomeStore;
+class Homes;
+
+/// Message::kind. For ever.
+enum class HandOverKind : std::uint16_t { take = 160, take_reply = 161 };
+
+/// On the arc's home loop. Success: it may be dropped, for a node that stays durably has every
+/// write of it that this one has, or nobody can have them: its buckets are gone, or it is damaged
+/// here. Else the error of the last owner that was asked; the next call goes on where this one was.
+Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
+                       ArcId arc);
+
+/// The node that is asked, on the loop of `homes`.
+struct Heir {
+  Homes& homes;
+  Statistics& statistics;
+  std::shared_ptr<const cluster::View> view;
+  NodeId self{};
+};
+
+/// Pulls the arc from `from`. Answers stale_epoch unless it is an owner, at the order's epoch.
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline);
+
+}  // namespace ouro::kv

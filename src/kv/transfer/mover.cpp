@@ -1,0 +1,259 @@
+#include "kv/transfer/mover.hpp"
+
+#include "base/coding.hpp"
+#include "base/hash.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <set>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration look_again = 1s;
+constexpr Duration try_again = 500ms;
+constexpr Duration telling_time = 5s;
+/// One pull goes on where it was after this, from a newer snapshot. That costs a stretch each time
+/// (kv/model/passed.hpp), of which there may not be many. A change of plan ends it sooner.
+constexpr Duration pull_time = 1h;
+constexpr std::size_t fetches_max = 4;
+constexpr Duration witness_time = 3s;
+/// A source that is there and does not answer is done without only after this, as a dead one is.
+constexpr Duration silence_max = 60s;
+
+/// An arc's sums for several families, as one number.
+std::uint64_t combine(const std::vector<std::uint64_t>& hashes) {
+  std::string bytes;
+  for (const std::uint64_t hash : hashes) put_fixed(bytes, hash);
+  return hash64(bytes);
+}
+
+}  // namespace
+
+Mover::Mover(Parts parts)
+    : parts_(std::move(parts)),
+      timer_(parts_.control.clock().make_timer()),
+      nursery_(parts_.control.executor(), parts_.control.clock()) {}
+
+void Mover::start() { nursery_.spawn(run()); }
+
+void Mover::wake() { timer_->wake(); }
+
+Task<void> Mover::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await parts_.homes.end_transfers();
+  co_await nursery_.close();
+}
+
+std::vector<Transfer> Mover::transfers() const {
+  std::vector<Transfer> transfers;
+  for (const auto& [arc, transfer] : under_way_) transfers.push_back(transfer);
+  return transfers;
+}
+
+Task<void> Mover::run() {
+  std::pair<std::uint32_t, unsigned> followed;  // arcs, and the family that parted last
+  while (!closing_) {
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    const std::pair now(view->ring().arc_count(), view->youngest());
+    if (std::exchange(followed, now) != now)
+      co_await parts_.homes.follow(static_cast<unsigned>(std::countr_zero(now.first)));
+    begin_fetches();
+    if (!dropping_) nursery_.spawn(drop_left());
+    if (!closing_) co_await timer_->wait_until(parts_.control.clock().now() + look_again);
+  }
+}
+
+void Mover::begin_fetches() {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  if (!state->change) {
+    left_to_others_.clear();
+    return silent_.clear();
+  }
+  const cluster::ArcLists lists(*state);
+  for (ring::Arc arc = 0; arc < state->arc_count(); ++arc) {
+    const cluster::ArcMove& move = state->change->arcs[arc];
+    if (move.phase != cluster::ArcPhase::write_both) continue;
+    if (under_way_.size() >= fetches_max) return;
+    if (under_way_.contains(arc)) continue;
+    const std::vector<NodeId> waited_for = uncovered(*state, lists, arc);
+    if (std::ranges::find(waited_for, parts_.self) == waited_for.end()) continue;
+    if (!is_my_turn(waited_for, lists, arc, move.session)) continue;
+    Transfer& transfer = under_way_[arc];
+    transfer.arc = arc;
+    transfer.session = move.session;
+    transfer.since = parts_.control.clock().now();
+    nursery_.spawn(fetch(arc, state->change->id, move.session));
+  }
+}
+
+// One witness is mostly enough: the first that is there. The others follow if it takes long.
+bool Mover::is_my_turn(const std::vector<NodeId>& waited_for, const cluster::ArcLists& lists,
+                       ring::Arc arc, Epoch session) {
+  const std::set<NodeId> receivers = lists.receivers(arc);
+  if (receivers.contains(parts_.self)) return true;
+  const std::shared_ptr<const cluster::LivenessView> liveness = parts_.liveness.view();
+  const auto goes_first = [&](NodeId node) {
+    const cluster::MemberLiveness* const seen = liveness->find(node);
+    return node < parts_.self && !receivers.contains(node) &&
+           (seen == nullptr || seen->state == cluster::swim::State::alive);
+  };
+  if (std::ranges::none_of(waited_for, goes_first)) return true;
+  const Instant now = parts_.control.clock().now();
+  auto& [left, since] = left_to_others_[arc];
+  if (std::exchange(left, session) != session) since = now;
+  return now - since >= witness_time;
+}
+
+Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
+  const auto goes_on = [&] {
+    const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+    return !closing_ && state->change && state->change->id == change &&
+           state->change->arcs[arc].phase == cluster::ArcPhase::write_both &&
+           state->change->arcs[arc].session == session;
+  };
+  Told told;
+  while (goes_on()) {
+    const Instant began = parts_.control.clock().now();
+    Duration rest = try_again;
+    const Status fetched = co_await fetch_all(arc, session, told);
+    if (fetched) {
+      const Result<std::uint64_t> hash = co_await content_of(arc);
+      if (hash) {
+        co_await tell(arc, change, session, *hash);
+        break;
+      }
+      under_way_[arc].problem = hash.error().message;
+    } else {
+      under_way_[arc].problem = fetched.error().message;
+      rest += rest_after(fetched.error(), parts_.control.clock().now() - began);
+    }
+    for (; goes_on() && rest > Duration(); rest -= try_again)
+      co_await sleep_until(parts_.control.clock(), parts_.control.clock().now() + try_again);
+  }
+  under_way_.erase(arc);
+  timer_->wake();
+}
+
+Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  const cluster::ArcLists lists(*state);
+  std::set<NodeId> sources;
+  for (const unsigned family : lists.families()) {
+    if (!lists.fetches(parts_.self, arc, family)) continue;
+    std::vector<NodeId> owners = lists.lists(arc, family).old_list;
+    const std::vector<NodeId> receivers = lists.receivers(arc, family);
+    // A witness needs what goes; what stays is safe where it is.
+    if (!std::ranges::binary_search(receivers, parts_.self)) {
+      const std::vector<NodeId> stay = lists.lists(arc, family).new_list;
+      told[family].insert(stay.begin(), stay.end());
+    }
+    sources.insert(owners.begin(), owners.end());
+    under_way_[arc].sources.assign(sources.begin(), sources.end());
+    const ArcId id{arc, family, state->arc_count()};
+    OldOwners::Arc from{family, std::move(owners), parts_.self};
+    const Status fetched = co_await fetch_one(id, session, std::move(from), told[family]);
+    if (!fetched) co_return fetched.error();
+  }
+  co_return Status();
+}
+
+// From all old owners that there are: what some do not tell the others may, see OldOwners.
+Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
+                              std::set<NodeId>& told) {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  OldOwners owners(*state, *parts_.liveness.view(), from, told);
+  for (const NodeId source : owners.present()) {
+    PullOrder order{arc, source, session, parts_.control.clock().now() + pull_time};
+    bool source_failed = false;
+    const Result<Pulled> pulled = co_await parts_.homes.pull(std::move(order), &source_failed);
+    if (pulled) {
+      owners.told();
+      silent_.erase(source);
+      told.insert(source);
+      under_way_[arc.arc].keys += pulled->keys;
+      under_way_[arc.arc].bytes += pulled->bytes;
+    } else if (source_failed && may_tell_later(source, pulled.error())) {
+      owners.silent(source, pulled.error());
+    } else if (source_failed) {
+      owners.failed(source, pulled.error());
+      std::string& problem = under_way_[arc.arc].problem;
+      if (problem.empty()) problem = "does without " + owners.missing();
+    } else {
+      co_return pulled.error();
+    }
+  }
+  co_return owners.enough();
+}
+
+// Its disk may be damaged, which time does not mend. Or the road to it is bad, or it is very busy.
+bool Mover::may_tell_later(NodeId source, const Error& why) {
+  if (why.code != ErrorCode::timeout) return false;
+  const Instant now = parts_.control.clock().now();
+  return now - silent_.try_emplace(source, now).first->second < silence_max;
+}
+
+// Of what this node received; the rest was here before.
+Task<Result<std::uint64_t>> Mover::content_of(ring::Arc arc) {
+  std::vector<std::uint64_t> hashes;
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  const cluster::ArcLists lists(*state);
+  for (const unsigned family : lists.families()) {
+    // A witness reads nothing over: it had the arc before.
+    const std::vector<NodeId> receivers = lists.receivers(arc, family);
+    if (!std::ranges::binary_search(receivers, parts_.self)) continue;
+    const ArcId id{arc, family, state->arc_count()};
+    const Result<Content> content = co_await parts_.homes.content(id);
+    if (!content) co_return content.error();
+    hashes.push_back(content->sum.hash);
+  }
+  co_return combine(hashes);
+}
+
+Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash) {
+  cluster::Command command;
+  command.body = cluster::Covered{change, session, arc, parts_.self, hash};
+  command.origin.wall_us = parts_.control.clock().wall();
+  const Instant deadline = parts_.control.clock().now() + telling_time;
+  // Without an answer the arc is found uncovered again, and pulled again: at once, for nothing
+  // differs.
+  static_cast<void>(co_await parts_.metadata.propose(std::move(command), deadline));
+}
+
+// What no list gives to this node any more.
+Task<void> Mover::drop_left() {
+  dropping_ = true;
+  const Instant now = parts_.control.clock().now();
+  std::erase_if(not_taken_, [now](const auto& arc) { return arc.second <= now; });
+  const std::vector<ArcId> held = co_await parts_.homes.arcs();
+  for (const ArcId arc : held) {
+    if (closing_) break;
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    if (arc.arc_count() != view->ring().arc_count() || not_taken_.contains(arc)) continue;
+    if (!view->replicas(arc.arc, arc.n).contains(parts_.self)) co_await let_go(view, arc);
+  }
+  dropping_ = false;
+}
+
+// What is refused or fails is seen again at a later look.
+Task<void> Mover::let_go(std::shared_ptr<const cluster::View> view, ArcId arc) {
+  const Instant began = parts_.control.clock().now();
+  const Status taken = co_await parts_.homes.hand_over(view, arc);
+  if (!taken) {
+    const Instant now = parts_.control.clock().now();
+    not_taken_[arc] = now + try_again + rest_after(taken.error(), now - began);
+    co_return;
+  }
+  // Else it may have been this node's again meanwhile, and written to.
+  if (parts_.metadata.view()->changed_at(arc.arc) == view->changed_at(arc.arc))
+    static_cast<void>(co_await parts_.homes.drop(arc));
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,89 @@
+// A node's own part in a change of topology: fetch the arcs that come to it, let go of those that
+// left.
+//
+// All of it follows from the cluster's state, so it may be cut off at any step: an arc in
+// write_both whose new list names this node is pulled from the old owners, and the log is told once
+// this copy covers theirs; an arc that no list gives to this node any more is handed over and
+// dropped. (Rules R12, R13 and R15 of the replication model; docs/topology.md.)
+#pragma once
+
+#include "cluster/liveness.hpp"
+#include "cluster/replicated_metadata.hpp"
+#include "cluster/state/arc_lists.hpp"
+#include "kv/replica/homes.hpp"
+#include "kv/transfer/old_owners.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+
+/// An arc on its way to this node, for people.
+struct Transfer {
+  ring::Arc arc = 0;
+  Epoch session = 0;
+  std::vector<NodeId> sources;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  Instant since{};
+  std::string problem;  ///< Whom it waits for or does without, and why; empty: all is well.
+};
+
+/// For use on the control loop; works on the arcs' home loops. Borrows its parts.
+class Mover {
+ public:
+  struct Parts {
+    cluster::ReplicatedMetadata& metadata;
+    const cluster::Liveness& liveness;
+    Loop& control;
+    NodeId self;
+    Homes& homes;  ///< As seen from the control loop.
+  };
+  explicit Mover(Parts parts);
+
+  void start();
+  /// The state changed: looks again soon.
+  void wake();
+  Task<void> close();
+
+  /// The arcs that this node fetches now.
+  std::vector<Transfer> transfers() const;
+
+ private:
+  /// By family: the old owners whose fence clock this node's copy covers. That lasts, whatever
+  /// becomes of them.
+  using Told = std::map<unsigned, std::set<NodeId>>;
+
+  Task<void> run();
+  void begin_fetches();
+  bool is_my_turn(const std::vector<NodeId>& waited_for, const cluster::ArcLists& lists,
+                  ring::Arc arc, Epoch session);
+  Task<void> fetch(ring::Arc arc, Epoch change, Epoch session);
+  Task<Status> fetch_all(ring::Arc arc, Epoch session, Told& told);
+  Task<Status> fetch_one(ArcId arc, Epoch session, OldOwners::Arc from, std::set<NodeId>& told);
+  Task<Result<std::uint64_t>> content_of(ring::Arc arc);
+  Task<void> tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash);
+  Task<void> drop_left();
+  Task<void> let_go(std::shared_ptr<const cluster::View> view, ArcId arc);
+  bool may_tell_later(NodeId source, const Error& why);
+
+  Parts parts_;
+  std::unique_ptr<Timer> timer_;
+  std::map<ring::Arc, Transfer> under_way_;
+  /// Sessions of arcs that another witness sees to, and since when.
+  std::map<ring::Arc, std::pair<Epoch, Instant>> left_to_others_;
+  std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.
+  std::map<ArcId, Instant> not_taken_;  ///< Left arcs that no owner took: when to ask again.
+  bool dropping_ = false;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,56 @@
+#include "kv/wire/bundle.hpp"
+
+#include "base/check.hpp"
+#include "base/coding.hpp"
+#include "kv/model/strict_reader.hpp"
+
+#include <string>
+#include <utility>
+
+namespace ouro::kv {
+
+Message bundle(BundleKind kind, const std::vector<Message>& parts) {
+  check(parts.size() <= bundle_size_max);
+  Message message;
+  message.kind = static_cast<std::uint16_t>(kind);
+  put_varint(message.meta, parts.size());
+  for (const Message& part : parts) {
+    put_fixed(message.meta, part.kind);
+    put_sized(message.meta, part.meta);
+    put_varint(message.meta, part.attachment_size());
+    message.attachment.insert(message.attachment.end(), part.attachment.begin(),
+                              part.attachment.end());
+  }
+  return message;
+}
+
+Message left_out() {
+  Message message;
+  message.kind = static_cast<std::uint16_t>(BundleKind::left_out);
+  return message;
+}
+
+bool is_left_out(const Message& answer) {
+  return answer.kind == static_cast<std::uint16_t>(BundleKind::left_out);
+}
+
+Result<std::vector<Message>> unbundle(BundleKind kind, const Message& message) {
+  Reader reader(message.meta);
+  StrictReader strict(reader);
+  SharedBytes attached = message.attachment.empty() ? SharedBytes() : message.attachment.front();
+  std::vector<Message> parts(strict.number(bundle_size_max));
+  for (Message& part : parts) {
+    part.kind = reader.fixed<std::uint16_t>();
+    part.meta = strict.text(meta_size_max);
+    const std::size_t size = strict.number(attached.size());
+    if (!strict.ok()) break;
+    if (size > 0) part.attachment.push_back(attached.part(0, size));
+    attached = attached.part(size);
+  }
+  const bool whole = strict.ok() && reader.finished() && attached.empty();
+  if (!whole || message.kind != static_cast<std::uint16_t>(kind))
+    return Error{ErrorCode::corruption, "a peer's bundle of messages does not decode"};
+  return parts;
+}
+
+}  // namespace ouro::kv

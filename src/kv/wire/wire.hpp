@@ -1,0 +1,98 @@
+// What nodes ask each other about keys, as values; the only door to the protobuf messages.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/result.hpp"
+#include "kv/journey.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/object.hpp"
+#include "kv/request.hpp"
+#include "runtime/message.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace ouro::kv {
+
+/// Message::kind. For ever.
+enum class MessageKind : std::uint16_t {
+  write = 1,
+  write_reply = 2,
+  apply = 3,
+  apply_reply = 4,
+  fetch = 5,
+  fetch_reply = 6,
+  refused = 7,  ///< The request was not understood; meta is empty.
+};
+
+/// A client's write on its way to its coordinator.
+struct WriteOrder {
+  Epoch epoch = 0;
+  KeyName name;
+  bool removes = false;
+  SharedBytes value;
+  std::string content_type;
+  std::optional<std::string> context;
+  std::optional<unsigned> w;
+  WriteTerms terms;
+  std::optional<std::uint64_t> ttl_seconds;
+  std::string meta;
+  bool last_resort = false;  ///< As LocalWrite::last_resort.
+  TraceContext trace{};
+};
+
+/// "Merge this frame."
+struct ApplyOrder {
+  Epoch epoch = 0;
+  std::string data_key;
+  std::uint32_t n = 0;
+  Frame frame;
+  /// What the answer promises. Only a write that a client waits for may ask for less than the disk.
+  cluster::Durability durability = cluster::Durability::disk;
+  TraceContext trace{};
+};
+
+/// "What do you hold?"
+struct FetchOrder {
+  Epoch epoch = 0;
+  std::string data_key;
+  std::uint32_t n = 0;
+  bool digest_only = false;
+  bool kept = false;   ///< Of a node that is no replica: what it keeps for those that are.
+  WallTime as_of = 0;  ///< Values that expired before are absent, by the reader's clock.
+  TraceContext trace{};
+};
+
+struct FetchAnswer {
+  std::uint64_t digest = 0;
+  DotSet context;
+  std::optional<Object> object;  ///< Absent if only the digest was asked for.
+};
+
+/// `trace` of an order is not encoded: each replica is told of another span, by this.
+void add_trace(Message& request, const TraceContext& trace);
+
+/// The answer to a request that was not understood.
+Message refusal();
+
+Message encode(const WriteOrder& order);
+Message encode(const ApplyOrder& order);
+Message encode(const FetchOrder& order);
+/// Of `journey` it tells the times that only the coordinator knows.
+Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journey = {});
+Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0);
+Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch);
+
+/// Errors: corruption for what does not decode; for replies also the error that the peer answered.
+Result<WriteOrder> decode_write(const Message& message);
+Result<ApplyOrder> decode_apply(const Message& message);
+Result<FetchOrder> decode_fetch(const Message& message);
+/// `journey`: gets the times that the coordinator told.
+Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* journey = nullptr);
+/// `clock`: set to what the replica's wall clock says, 0 if it does not tell.
+Status decode_apply_reply(const Message& message, WallTime* clock = nullptr);
+Result<FetchAnswer> decode_fetch_reply(const Message& message);
+
+}  // namespace ouro::kv

@@ -128,11 +128,11 @@ Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
 
 Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
   if (is_transfer_request(request.kind)) {
-    const auto answered = co_await with_.homes.answer_transfer(from, std::move(request), deadline);
+    const auto answered = co_await transfers_.answer_transfer(from, std::move(request), deadline);
     co_return answered.value_or(refusal());
   }
   if (request.kind == static_cast<std::uint16_t>(HandOverKind::take)) {
-    Heir heir{with_.homes, with_.statistics, with_.metadata.view(), with_.self};
+    Heir heir{transfers_, with_.statistics, with_.metadata.view(), with_.self};
     co_return co_await answer_hand_over(std::move(heir), from, std::move(request), deadline);
   }
   if (is_hint_request(request.kind))

@@ -7,6 +7,8 @@
 #include "kv/coordinator/write_path.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/flow/turns.hpp"
+#include "kv/repair/repair_collaborators.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/tracer.hpp"
 
@@ -19,8 +21,9 @@ namespace ouro::kv {
 
 class Store final : public Coordinator, public Together, public PeerHandler {
  public:
-  Store(Collaborators with, Tracer& tracer)
+  Store(RepairCollaborators with, TransferHomes& transfers, Tracer& tracer)
       : with_(with),
+        transfers_(transfers),
         tracer_(tracer),
         reads_(with, tracer),
         writes_(with, tracer),
@@ -66,7 +69,8 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   Task<Message> answer_applies(std::vector<Message> requests, Instant deadline);
   Task<Result<ArcId>> admit(Epoch epoch, std::string_view data_key, unsigned n, Instant deadline);
 
-  Collaborators with_;
+  RepairCollaborators with_;
+  TransferHomes& transfers_;
   Tracer& tracer_;
   Journey nobodys_;  // of requests about whose time nobody asks
   ReadPath reads_;

@@ -105,7 +105,7 @@ Task<Status> Control::begin(const bool& closing) {
   co_return Status();
 }
 
-void Control::serve(kv::Homes& homes) {
+void Control::serve(kv::TransferHomes& homes) {
   mover_ = std::make_unique<kv::Mover>(
       kv::Mover::Parts{metadata_, liveness_, parts_.world.control(), parts_.identity.node, homes});
   mover_->start();

@@ -44,7 +44,7 @@ class Control final : private PeerHandler {
   /// that joins may have to wait for it, until `closing`.
   Task<Status> begin(const bool& closing);
   /// Once the data loops can answer: fetches and drops arcs, and registers this run.
-  void serve(kv::Homes& homes);
+  void serve(kv::TransferHomes& homes);
   /// This run may coordinate writes, and is connected to the others: to all, or to most once
   /// `patience` is over, for some may be down.
   bool is_settled(Instant patience) const;

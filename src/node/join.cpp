@@ -133,6 +133,7 @@ bool is_refusal(ErrorCode code) {
 cluster::Registration registration_of(const NodeConfig& config, const cluster::Identity& identity,
                                       std::uint64_t run) {
   cluster::Registration registration;
+  registration.features = {cluster::feature_level_min, cluster::feature_level_max};
   registration.instance = identity.instance;
   registration.run = run;
   registration.boot = identity.boot;

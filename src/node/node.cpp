@@ -158,10 +158,11 @@ class Node::Impl {
     if (!built) co_return built.error();
     hint_reader_.changed(-1);
     homes_ = std::make_unique<kv::Homes>(Shard::homes_of(shards_), map, kv::Homes::nowhere);
+    transfer_homes_ = std::make_unique<kv::TransferHomes>(*homes_, Shard::transfers_of(shards_));
     kv::RepairedNode node{*storage_.data,
                           world_.files(),
                           config_.directory + "/data",
-                          *homes_,
+                          *transfer_homes_,
                           control_->metadata(),
                           world_.control().clock(),
                           identity_->node,
@@ -176,7 +177,7 @@ class Node::Impl {
       Task<void> started = on_executor(shard->loop.executor(), shard->start());
       co_await std::move(started);
     }
-    control_->serve(*homes_);
+    control_->serve(*transfer_homes_);
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
     begin_scrub();
@@ -396,6 +397,7 @@ class Node::Impl {
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop
+  std::unique_ptr<kv::TransferHomes> transfer_homes_;
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;

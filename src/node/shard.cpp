@@ -83,17 +83,28 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
 std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<Shard>>& shards) {
   std::vector<kv::Homes::Home> all;
   for (const auto& shard : shards)
-    all.push_back({&shard->loop, &shard->home, &shard->source, &shard->receiver, &shard->repair,
-                   &shard->scrub});
+    all.push_back({&shard->loop, &shard->home, &shard->repair.lag()});
+  return all;
+}
+
+std::vector<kv::TransferHomes::Home> Shard::transfers_of(
+    const std::vector<std::unique_ptr<Shard>>& shards) {
+  std::vector<kv::TransferHomes::Home> all;
+  for (const auto& shard : shards) all.push_back({&shard->source, &shard->receiver});
   return all;
 }
 
 void Shard::connect(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                     api::Observatory& observatory) {
+  std::vector<kv::RepairHomes::Home> repairs;
+  for (const auto& shard : shards) repairs.push_back({&shard->repair, &shard->scrub});
   for (const auto& shard : shards) {
     const Parts& parts = shard->parts_;
     const NodeId self = parts.self.node;
     shard->homes = std::make_unique<kv::Homes>(homes_of(shards), parts.map, shard->index);
+    shard->transfer_homes =
+        std::make_unique<kv::TransferHomes>(*shard->homes, transfers_of(shards));
+    shard->repair_homes = std::make_unique<kv::RepairHomes>(*shard->homes, repairs);
     shard->hint_taker = std::make_unique<kv::HintTaker>(
         kv::HintTaker::Parts{self, parts.metadata, shard->loop, *shard->homes, shard->governor,
                              shard->nursery, parts.hint_arrivals});
@@ -108,15 +119,16 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                         kv::RepairDesk& node_repair, api::Observatory& observatory) {
   std::vector<kv::HintDesk::Shelf> shelves;
   for (const auto& shard : shards)
-    shelves.push_back(
-        {&shard->loop, &shard->hint_shelf, shard->hint_courier.get(), &shard->repair});
+    shelves.push_back({&shard->loop, &shard->hint_shelf, shard->hint_courier.get(),
+                       std::bind_front(&kv::AntiEntropy::wait_for_level, &shard->repair)});
   hints = std::make_unique<kv::HintDesk>(kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader,
                                                              *hint_taker, parts_.metadata, loop,
                                                              nursery, parts_.self.node});
-  const kv::Collaborators with{parts_.self.node, parts_.metadata, loop,     parts_.reader, *homes,
-                               nursery,          statistics,      hot_keys, slow_requests, governor,
-                               *hints,           watch,           hedges,   clocks};
-  store = std::make_unique<kv::Store>(with, tracer);
+  const kv::Collaborators core{
+      parts_.self.node, parts_.metadata, loop,     parts_.reader, *homes, nursery, statistics,
+      hot_keys,         slow_requests,   governor, watch,         hedges, clocks};
+  const kv::RepairCollaborators with{{core, *hints}, *repair_homes};
+  store = std::make_unique<kv::Store>(with, *transfer_homes, tracer);
   const std::uint64_t run = (std::uint64_t{parts_.self.boot} + 1) * parts_.map.loops + index;
   many = std::make_unique<kv::ManyKeys>(
       kv::ManyKeys::Parts{with, *store, *store, parts_.db, parts_.list_lane, run});
@@ -133,7 +145,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     documents.provide("used-buckets", [this](api::DocumentRequest) { return tell_used_buckets(); });
   }
   dispatcher = std::make_unique<Dispatcher>(*many, documents);
-  refill_door = std::make_unique<kv::RefillDoor>(loop, *homes);
+  refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -174,7 +186,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
 }
 
 /// What a node needs once.
-void Shard::build_for_node(const kv::Collaborators& with) {
+void Shard::build_for_node(const kv::HintCollaborators& with) {
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *store,
                                       parts_.self.node};
   closer = std::make_unique<kv::BootCloser>(leading);

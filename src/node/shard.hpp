@@ -83,6 +83,8 @@ class Shard {
                       kv::RepairDesk& node_repair, api::Observatory& observatory);
   /// Of all shards, for Homes.
   static std::vector<kv::Homes::Home> homes_of(const std::vector<std::unique_ptr<Shard>>& shards);
+  static std::vector<kv::TransferHomes::Home> transfers_of(
+      const std::vector<std::unique_ptr<Shard>>& shards);
 
   /// What may change while it runs, see NodeConfig. On the shard's loop.
   struct Terms {
@@ -117,6 +119,8 @@ class Shard {
   kv::AntiEntropy repair;
   kv::ArcScrub scrub;
   std::unique_ptr<kv::Homes> homes;
+  std::unique_ptr<kv::TransferHomes> transfer_homes;
+  std::unique_ptr<kv::RepairHomes> repair_homes;
   Nursery nursery;
   std::unique_ptr<kv::HintTaker> hint_taker;
   std::unique_ptr<kv::HintCourier> hint_courier;
@@ -144,7 +148,7 @@ class Shard {
  private:
   void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                    api::Observatory& observatory);
-  void build_for_node(const kv::Collaborators& with);
+  void build_for_node(const kv::HintCollaborators& with);
   Task<void> beat();
   Task<void> settle_regularly();
   Task<void> watch_queue();

@@ -20,7 +20,8 @@ struct HandOver : Transfer {
     put_fixed(meta, epoch);
     put_fixed(meta, std::uint8_t{1});
     Loop& loop = b().world().loop(0);
-    Homes homes({{&loop, &b().home(), &b().source(), &b().receiver()}}, HomeMap(), 0);
+    Homes stores({{&loop, &b().home()}}, HomeMap(), 0);
+    TransferHomes homes(stores, {{&b().source(), &b().receiver()}});
     Statistics statistics;
     const Heir heir{homes, statistics, std::make_shared<const cluster::View>(view()), source_b};
     const Message order = wire_parts::message_of(HandOverKind::take, meta);

@@ -101,13 +101,10 @@ void TransferHost::start() {
   const auto found = [this](const std::string& finding) { findings.push_back(finding); };
   life->scrub = std::make_unique<ArcScrub>(ArcScrub::Parts{
       db, *life->home, *life->bulk, loop, metadata_, *life->governor, id, found, scrub_schedule});
-  const Homes::Home home{&loop,
-                         life->home.get(),
-                         life->source.get(),
-                         life->receiver.get(),
-                         life->repair.get(),
-                         life->scrub.get()};
+  const Homes::Home home{&loop, life->home.get(), &life->repair->lag()};
   life->homes = std::make_unique<Homes>(std::vector<Homes::Home>{home}, HomeMap(), 0);
+  life->repairs = std::make_unique<RepairHomes>(
+      *life->homes, std::vector<RepairHomes::Home>{{life->repair.get(), life->scrub.get()}});
   std::vector<PeerAddress> peers;
   for (const cluster::Node& node : metadata_.view()->nodes())
     if (node.id != id)
@@ -135,11 +132,11 @@ Task<Message> TransferHost::answer(NodeId from, Message request, Instant deadlin
     co_return co_await hints->answer(std::move(request), deadline);
   const Result<CompareOrder> order = decode_compare(request);
   if (order) {
-    const Result<Compared> compared = co_await life_->homes->compare(order->marks);
+    const Result<Compared> compared = co_await life_->repairs->compare(order->marks);
     co_return encode_reply(compared);
   }
   if (const Result<SumsOrder> sums_order = decode_sums(request); sums_order) {
-    const Result<Sums> sums = co_await life_->homes->sums(*sums_order);
+    const Result<Sums> sums = co_await life_->repairs->sums(*sums_order);
     co_return encode_reply(sums);
   }
   Message answer = co_await source().answer(from, std::move(request), deadline);

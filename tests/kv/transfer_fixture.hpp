@@ -4,9 +4,11 @@
 #include "kv/hints/hint_desk.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
+#include "kv/repair/repair_homes.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/replica/homes.hpp"
 #include "kv/storage/local_reader.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
 #include "kv/transfer/transfer_source.hpp"
 #include "sim/machine.hpp"
@@ -138,6 +140,7 @@ class TransferHost final : public PeerHandler {
     std::unique_ptr<TransferSource> source;
     std::unique_ptr<TransferReceiver> receiver;
     std::unique_ptr<Homes> homes;
+    std::unique_ptr<RepairHomes> repairs;
     std::unique_ptr<AntiEntropy> repair;
     std::unique_ptr<ArcScrub> scrub;
     std::unique_ptr<engine::Db> db;

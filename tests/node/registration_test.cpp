@@ -71,15 +71,17 @@ TEST_CASE("a lone founder that lost its disk does not go on as another cluster")
 }
 
 TEST_CASE("a build that the cluster has left behind ends and says why") {
+  constexpr std::uint32_t next_level = cluster::feature_level_max + 1;
   SimCluster cluster(2);
   REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
   for (const NodeId id : {n1, n2, n3}) {  // as if they ran a newer build
     const cluster::Member member = cluster.state(n1)->members.at(id);
-    const cluster::Registration newer{member.instance,  member.run,       member.boot, member.host,
-                                      member.http_port, member.peer_port, {1, 2}};
+    const cluster::Registration newer{member.instance, member.run,       member.boot,
+                                      member.host,     member.http_port, member.peer_port,
+                                      {1, next_level}};
     REQUIRE(cluster.carry_out(n1, cluster::Register{id, newer}, 5s).has_value());
   }
-  REQUIRE(cluster.carry_out(n1, cluster::SetFeatureLevel{2}, 5s).has_value());
+  REQUIRE(cluster.carry_out(n1, cluster::SetFeatureLevel{next_level}, 5s).has_value());
   cluster.kill(n3);
   cluster.start(n3);
   REQUIRE(cluster.wait(10s, [&] { return cluster.failure(n3).has_value(); }));

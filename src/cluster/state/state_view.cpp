@@ -37,6 +37,7 @@ View view_of(const State& state, const View* previous) {
   }
   add_buckets(parts, state, previous);
   parts.changed_at = state.changed_at;
+  parts.feature_level = state.feature_level;
   if (state.change) {
     parts.target = ring_of(state.change->target, state.epoch);
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);

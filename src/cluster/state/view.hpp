@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/feature_level.hpp"
 #include "cluster/state/shared_map.hpp"
 #include "ring/preference_table.hpp"
 #include "ring/ring.hpp"
@@ -126,6 +127,7 @@ struct ViewParts {
   std::optional<BucketChange> bucket_change = {};
   /// If it is that of the defaults: the names in `buckets` that go by them.
   std::set<std::string, std::less<>> by_defaults = {};
+  std::uint32_t feature_level = feature_level_min;
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -139,6 +141,8 @@ class View {
   Epoch epoch() const { return parts_.ring.epoch(); }
   std::uint64_t cluster() const { return parts_.cluster; }
   std::uint64_t hash_seed() const { return parts_.hash_seed; }
+  /// Every member supports this level: see feature_level.hpp.
+  std::uint32_t feature_level() const { return parts_.feature_level; }
   const ring::Ring& ring() const { return parts_.ring; }
   const std::optional<ring::Ring>& target() const { return parts_.target; }
   ring::Arc arc_of(ring::Token token) const { return parts_.ring.arc_of(token); }

@@ -46,8 +46,8 @@ struct Repaired {
 using Heard = std::variant<Answer, Repaired>;
 using Answers = Inbox<Heard>;
 
-Task<Result<FetchAnswer>> fetch(Collaborators with, NodeId node, FetchOrder order, Instant deadline,
-                                OpenSpan span) {
+Task<Result<FetchAnswer>> fetch(HintCollaborators with, NodeId node, FetchOrder order,
+                                Instant deadline, OpenSpan span) {
   Message message = encode(order);
   add_trace(message, span.context());
   const Instant began = with.loop.clock().now();
@@ -64,7 +64,7 @@ Task<Result<FetchAnswer>> fetch(Collaborators with, NodeId node, FetchOrder orde
 }
 
 // This node's own copy, from its disk.
-Task<Result<FetchAnswer>> fetch_here(Collaborators with, ArcId arc, FetchOrder order,
+Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrder order,
                                      Instant deadline, OpenSpan span) {
   const Instant began = with.loop.clock().now();
   PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
@@ -81,7 +81,7 @@ Task<Result<FetchAnswer>> fetch_here(Collaborators with, ArcId arc, FetchOrder o
 }
 
 // What this node, which is no replica, keeps for those that are.
-Task<Result<FetchAnswer>> fetch_kept(Collaborators with, ArcId arc, FetchOrder order,
+Task<Result<FetchAnswer>> fetch_kept(HintCollaborators with, ArcId arc, FetchOrder order,
                                      Instant deadline) {
   Result<KeptObject> kept =
       co_await kept_for_replicas(with, arc, std::move(order.data_key), deadline);
@@ -103,7 +103,7 @@ Task<void> ask(const Clock& clock, Answer answer, Task<Result<FetchAnswer>> fetc
 
 // Sends what the read found to a replica that holds less or other. What does not get through is
 // found again by the next reader, or by comparing clocks.
-Task<void> repair(Collaborators with, NodeId node, ArcId arc, ApplyOrder order,
+Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder order,
                   std::shared_ptr<Answers> answers) {
   Repaired repaired{node, {}};
   if (node == with.self) {
@@ -144,7 +144,7 @@ struct Question {
 class Reading {
  public:
   /// `journey` is good until run() has ended.
-  Reading(Collaborators with, Tracer& tracer, Question question, Journey& journey)
+  Reading(HintCollaborators with, Tracer& tracer, Question question, Journey& journey)
       : with_(with),
         question_(std::move(question)),
         order_(whom_to_ask(with, question_)),
@@ -205,7 +205,8 @@ class Reading {
 
   // Primaries, and who may have stood in for those that are away: before these, which are asked
   // all the same if nobody else can answer.
-  static std::vector<ReadReplica> whom_to_ask(const Collaborators& with, const Question& question) {
+  static std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with,
+                                              const Question& question) {
     const Placed& placed = question.placed;
     const auto reachable = [&with](NodeId node) { return with.loop.peers().reachable(node); };
     const auto expected = [&](NodeId node) {
@@ -342,7 +343,7 @@ class Reading {
     return found;
   }
 
-  Collaborators with_;
+  HintCollaborators with_;
   Question question_;
   std::vector<ReadReplica> order_;
   ReadQuorum quorum_;

@@ -1,9 +1,9 @@
 // From a client's read to an answer that R replicas agree on.
 #pragma once
 
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/journey.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "runtime/tracer.hpp"
 
@@ -16,7 +16,7 @@ namespace ouro::kv {
 /// were behind are repaired (docs/replication.md).
 class ReadPath {
  public:
-  ReadPath(Collaborators with, Tracer& tracer) : with_(with), tracer_(tracer) {}
+  ReadPath(HintCollaborators with, Tracer& tracer) : with_(with), tracer_(tracer) {}
 
   /// `journey` is good until the answer is there.
   Task<Outcome<Found>> get(Get request, Journey& journey);
@@ -25,7 +25,7 @@ class ReadPath {
   std::optional<LocalObject> at_hand(const Placed& placed, WallTime as_of, Journey& journey) const;
   Found found_here(const Placed& placed, const LocalObject& local, WallTime as_of) const;
 
-  Collaborators with_;
+  HintCollaborators with_;
   Tracer& tracer_;
 };
 

@@ -43,12 +43,12 @@ struct Heard {
 /// Writes whose keys have one home on this node, which coordinates them. Shared by all who bring
 /// them to a disk.
 struct Group {
-  Group(Collaborators collaborators, Tracer& spans, TraceContext trace, Instant until)
+  Group(HintCollaborators collaborators, Tracer& spans, TraceContext trace, Instant until)
       : with(collaborators), tracer(spans), deadline(until), answers(with.loop.clock()) {
     journey.trace = trace;
   }
 
-  Collaborators with;
+  HintCollaborators with;
   Tracer& tracer;
   Journey journey;
   Instant deadline;
@@ -79,7 +79,7 @@ using ManyBegun = Inbox<std::vector<Result<Coordinated>>>;
 
 Task<void> write_here(std::shared_ptr<Group> group, std::vector<LocalWrite> writes,
                       std::shared_ptr<ManyBegun> begun) {
-  const Collaborators& with = group->with;
+  const HintCollaborators& with = group->with;
   const Instant began = with.loop.clock().now();
   OpenSpan span = group->tracer.begin(group->journey.trace, "storage");
   HomeStore::Announce announce = [begun](std::vector<Result<Coordinated>> local) {
@@ -129,7 +129,7 @@ void stand_in_early(const std::shared_ptr<Group>& group, const std::vector<NodeI
 
 Task<void> send_together(std::shared_ptr<Group> group, NodeId node,
                          std::vector<std::size_t> writes) {
-  const Collaborators& with = group->with;
+  const HintCollaborators& with = group->with;
   std::vector<Message> replies;
   if (with.loop.peers().reachable(node) && !with.watch.mute(node)) {
     const OpenSpan span = group->tracer.begin(group->journey.trace, "replica", SpanKind::client);

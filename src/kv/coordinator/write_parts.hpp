@@ -3,11 +3,11 @@
 
 #include "base/function.hpp"
 #include "kv/coordinator/write_terms.hpp"
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/journey.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/write_quorum.hpp"
 #include "kv/replica/home_store.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/tracer.hpp"
@@ -65,7 +65,8 @@ struct Letter {
 
 /// Sends it. What the replica does not take is kept for it. Goes on after the client was answered,
 /// so a slow replica still gets the write.
-Task<void> send(Collaborators with, Letter letter, std::shared_ptr<StandIns> stand_ins, Hear hear);
+Task<void> send(HintCollaborators with, Letter letter, std::shared_ptr<StandIns> stand_ins,
+                Hear hear);
 
 /// When a write that still has too few replicas is given to stand-ins. Nobody waits for so long who
 /// is just busy (kv/flow/door.hpp): a disk stands still, or will not be heard of in time.

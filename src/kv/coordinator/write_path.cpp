@@ -23,7 +23,7 @@
 namespace ouro::kv {
 using namespace writing;
 
-Task<void> writing::send(Collaborators with, Letter letter, std::shared_ptr<StandIns> stand_ins,
+Task<void> writing::send(HintCollaborators with, Letter letter, std::shared_ptr<StandIns> stand_ins,
                          Hear hear) {
   const NodeId node = letter.node;
   Answer answer{node, {}};
@@ -71,7 +71,7 @@ using Begun = Inbox<Result<Coordinated>>;
 // Of a write that looks first what others have, or what their clocks say.
 constexpr Duration patience = std::chrono::milliseconds(500);
 
-Task<void> ask_clock(Collaborators with, NodeId node, Message frame, Instant until,
+Task<void> ask_clock(HintCollaborators with, NodeId node, Message frame, Instant until,
                      std::shared_ptr<Answers> answers) {
   Answer answer{node, {}};
   const auto reply =
@@ -82,7 +82,7 @@ Task<void> ask_clock(Collaborators with, NodeId node, Message frame, Instant unt
 
 // The write on this node. `begun` hears of it as soon as its frame may go out, or that it will not;
 // this node's own vote comes with the others'.
-Task<void> write_here(Collaborators with, LocalWrite write, OpenSpan span,
+Task<void> write_here(HintCollaborators with, LocalWrite write, OpenSpan span,
                       std::shared_ptr<Begun> begun, std::shared_ptr<Answers> answers) {
   const bool removes = !write.value || write.value->removed;
   const Operation kind = removes ? Operation::remove : Operation::put;

@@ -3,10 +3,10 @@
 
 #include "kv/coordinator/together.hpp"
 #include "kv/coordinator/write_terms.hpp"
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/journey.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/write_quorum.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/tracer.hpp"
@@ -31,7 +31,7 @@ class Tally;
 /// Where the cluster changes meanwhile the write is carried on under the new epoch.
 class WritePath {
  public:
-  WritePath(Collaborators with, Tracer& tracer) : with_(with), tracer_(tracer) {}
+  WritePath(HintCollaborators with, Tracer& tracer) : with_(with), tracer_(tracer) {}
 
   /// A client's write that arrived at this node: carried out here or by a better placed node.
   /// `journey` is good until the answer is there.
@@ -75,7 +75,7 @@ class WritePath {
                                    TraceContext trace);
   Task<ManyWritten> spread_all(std::shared_ptr<writing::Group> group);
 
-  Collaborators with_;
+  HintCollaborators with_;
   Tracer& tracer_;
 };
 

@@ -1,7 +1,6 @@
 #include "kv/hints/hint_desk.hpp"
 
 #include "kv/flow/epochs.hpp"
-#include "kv/repair/anti_entropy.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
 
@@ -42,8 +41,7 @@ Task<Status> pause_at(HintCourier& courier, std::optional<NodeId> target, bool p
 
 Task<void> level_at(HintDesk::Shelf at, NodeId target, Instant until,
                     std::shared_ptr<Inbox<Lacking>> told) {
-  Task<Lacking> waiting =
-      on_executor(at.loop->executor(), at.repair->wait_for_level(target, until));
+  Task<Lacking> waiting = on_executor(at.loop->executor(), at.wait_for_level(target, until));
   const Lacking lacking = co_await std::move(waiting);
   told->send(lacking);
 }

@@ -7,6 +7,7 @@
 #include "kv/hints/hint_shelf.hpp"
 #include "kv/hints/hint_taker.hpp"
 #include "kv/hints/hints.hpp"
+#include "kv/replica/lag.hpp"
 #include "runtime/message.hpp"
 #include "runtime/world.hpp"
 
@@ -18,8 +19,6 @@
 
 namespace ouro::kv {
 
-class AntiEntropy;
-
 /// As seen from one loop; for use on that loop only. Borrows its parts.
 class HintDesk final : public Hints {
  public:
@@ -27,7 +26,8 @@ class HintDesk final : public Hints {
     Loop* loop;
     HintShelf* shelf;
     HintCourier* courier;
-    AntiEntropy* repair;
+    /// Waits until anti-entropy finds that the peer lacks nothing, or the deadline. Call on `loop`.
+    std::function<Task<Lacking>(NodeId peer, Instant deadline)> wait_for_level;
   };
   struct Parts {
     /// `shelves[i]` has the targets with id % shelves.size() == i.

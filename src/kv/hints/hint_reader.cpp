@@ -4,7 +4,7 @@
 #include "kv/flow/on_lane.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/storage_key.hpp"
-#include "kv/scan/page_scan.hpp"
+#include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>

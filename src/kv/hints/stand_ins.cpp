@@ -55,7 +55,7 @@ std::size_t votes_possible(const Placed& placed, NodeId self, bool sloppy,
 // What is kept since an arc was cut in two has dots of its half, and what is kept since a bucket
 // parted from others has dots of its own. Whoever still asks for what there was before would tell
 // them to replicas that have not heard of it yet, and from there the others had them too.
-Task<Result<KeptObject>> kept_for_replicas(Collaborators with, ArcId arc, std::string data_key,
+Task<Result<KeptObject>> kept_for_replicas(HintCollaborators with, ArcId arc, std::string data_key,
                                            Instant deadline) {
   const std::shared_ptr<const cluster::View> view = with.metadata.view();
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
@@ -74,7 +74,7 @@ Task<Result<KeptObject>> kept_for_replicas(Collaborators with, ArcId arc, std::s
   co_return kept;
 }
 
-StandIns::StandIns(Collaborators with, const Placed& placed, Dot dot, Frame frame, bool sloppy)
+StandIns::StandIns(HintCollaborators with, const Placed& placed, Dot dot, Frame frame, bool sloppy)
     : with_(with), view_(placed.view), arc_(placed.arc), sloppy_(sloppy) {
   hint_.data_key = placed.data_key;
   hint_.n = placed.arc.n;
@@ -97,7 +97,7 @@ Task<Result<NodeId>> StandIns::keep_for(std::shared_ptr<StandIns> write, NodeId 
   Task<Result<NodeId>> giving = give_away(write, replica, deadline, false);
   const Result<NodeId> holder = co_await std::move(giving);
   if (holder) co_return holder;
-  const Collaborators with = write->with_;
+  const HintCollaborators with = write->with_;
   Hint hint = write->hint_for(replica);
   const Status kept = co_await with.hints.keep(std::move(hint));
   if (!kept) co_return kept.error();

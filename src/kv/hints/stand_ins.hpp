@@ -3,10 +3,10 @@
 
 #include "cluster/state/view.hpp"
 #include "kv/hints/hint.hpp"
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/hints/hint_reader.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/targets.hpp"
-#include "kv/replica/part.hpp"
 
 #include <cstddef>
 #include <map>
@@ -33,14 +33,14 @@ std::size_t votes_possible(const Placed& placed, NodeId self, bool sloppy,
 
 /// The hints that this node keeps of a key for the replicas it has now, merged. Nobody waits for it
 /// after `deadline`.
-Task<Result<KeptObject>> kept_for_replicas(Collaborators with, ArcId arc, std::string data_key,
+Task<Result<KeptObject>> kept_for_replicas(HintCollaborators with, ArcId arc, std::string data_key,
                                            Instant deadline);
 
 /// The hints of one write. Shared by all who bring the write to its replicas, on one loop.
 class StandIns {
  public:
   /// Without `sloppy` only this node keeps hints.
-  StandIns(Collaborators with, const Placed& placed, Dot dot, Frame frame, bool sloppy);
+  StandIns(HintCollaborators with, const Placed& placed, Dot dot, Frame frame, bool sloppy);
 
   /// Durably keeps the write for `replica`: with the next healthy fallback, each being asked for
   /// one replica; or here, if there is none or time is short. Returns who has it; at once, if that
@@ -59,7 +59,7 @@ class StandIns {
   std::optional<NodeId> next(NodeId replica, Instant deadline);
   Task<Status> ask(NodeId fallback, const Hint& hint, Instant deadline);
 
-  Collaborators with_;
+  HintCollaborators with_;
   std::shared_ptr<const cluster::View> view_;
   ArcId arc_;
   Hint hint_;  // without a target

@@ -12,18 +12,18 @@
 namespace ouro::kv {
 namespace {
 
-Task<Message> answer_compare(Collaborators with, Message request) {
+Task<Message> answer_compare(RepairCollaborators with, Message request) {
   Result<CompareOrder> order = decode_compare(request);
   if (!order) co_return refusal();
   Result<Compared> compared =
       Error{ErrorCode::busy, "the nodes do not agree on the number of arcs yet"};
   if (order->arc_count == with.metadata.view()->ring().arc_count())
-    compared = co_await with.homes.compare(std::move(order->marks));
+    compared = co_await with.repairs.compare(std::move(order->marks));
   if (compared) compared->time = with.loop.clock().wall();
   co_return encode_reply(compared);
 }
 
-Task<Message> answer_agree(Collaborators with, Message request, Instant deadline) {
+Task<Message> answer_agree(RepairCollaborators with, Message request, Instant deadline) {
   Result<AgreeOrder> order = decode_agree(request);
   if (!order) co_return refusal();
   Task<bool> sealing = reach_epoch(with.metadata, with.loop.clock(), order->sealed, deadline);
@@ -35,38 +35,38 @@ Task<Message> answer_agree(Collaborators with, Message request, Instant deadline
   else if (with.hints.reader().any())
     agreement->keeps_hints = true;
   else
-    agreement = co_await with.homes.agree(std::move(order->boots));
+    agreement = co_await with.repairs.agree(std::move(order->boots));
   co_return encode_reply(agreement);
 }
 
-Task<Message> answer_sums(Collaborators with, Message request) {
+Task<Message> answer_sums(RepairCollaborators with, Message request) {
   const Result<SumsOrder> order = decode_sums(request);
   if (!order) co_return refusal();
-  const Result<Sums> sums = co_await with.homes.sums(*order);
+  const Result<Sums> sums = co_await with.repairs.sums(*order);
   co_return encode_reply(sums);
 }
 
-Task<Message> answer_notes(Collaborators with, Message request) {
+Task<Message> answer_notes(RepairCollaborators with, Message request) {
   Result<NotesOrder> order = decode_notes(request);
   if (!order) co_return refusal();
   const Result<KeyNotes> notes = co_await notes_here(with, std::move(*order));
   co_return encode_reply(notes);
 }
 
-Task<Message> answer_old_names(Collaborators with, Message request, Instant deadline) {
+Task<Message> answer_old_names(RepairCollaborators with, Message request, Instant deadline) {
   Result<OldNamesOrder> order = decode_old_names(request);
   if (!order) co_return refusal();
   Task<bool> reaching = reach_epoch(with.metadata, with.loop.clock(), order->epoch, deadline);
   const bool reached = co_await std::move(reaching);
   Result<OldNames> names = Error{ErrorCode::stale_epoch, "this node is behind with the metadata"};
-  if (reached) names = co_await with.homes.old_names(std::move(*order));
+  if (reached) names = co_await with.repairs.old_names(std::move(*order));
   co_return encode_reply(names);
 }
 
-Task<Message> answer_control(Collaborators with, Message request) {
+Task<Message> answer_control(RepairCollaborators with, Message request) {
   const Result<RepairControl> control = decode_repair_control(request);
   if (!control) co_return refusal();
-  co_await with.homes.control(*control);
+  co_await with.repairs.control(*control);
   co_return encode_repair_control_reply();
 }
 
@@ -81,7 +81,7 @@ bool is_repair_request(std::uint16_t kind) {
          kind == static_cast<std::uint16_t>(NotesKind::notes);
 }
 
-Task<Message> answer_repair(Collaborators with, Message request, Instant deadline) {
+Task<Message> answer_repair(RepairCollaborators with, Message request, Instant deadline) {
   if (request.kind == static_cast<std::uint16_t>(CompareKind::compare))
     return answer_compare(with, std::move(request));
   if (request.kind == static_cast<std::uint16_t>(AgreeKind::agree))

@@ -1,7 +1,7 @@
 // What other nodes' anti-entropy asks of this node.
 #pragma once
 
-#include "kv/replica/part.hpp"
+#include "kv/repair/repair_collaborators.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>
@@ -11,6 +11,6 @@ namespace ouro::kv {
 /// Is a message of this kind a request for answer_repair()?
 bool is_repair_request(std::uint16_t kind);
 
-Task<Message> answer_repair(Collaborators with, Message request, Instant deadline);
+Task<Message> answer_repair(RepairCollaborators with, Message request, Instant deadline);
 
 }  // namespace ouro::kv

@@ -39,14 +39,6 @@
 
 namespace ouro::kv {
 
-/// What keeps another node from having all that this one has.
-struct Lacking {
-  bool away = false;         ///< It cannot be reached.
-  std::uint64_t writes = 0;  ///< That it lacked when it was last compared.
-  std::size_t unknown = 0;   ///< Arcs that were not compared since, or not handed over yet.
-  bool operator==(const Lacking&) const = default;
-};
-
 /// For the arcs at home on one loop; for use on that loop only. Borrows its parts.
 class AntiEntropy {
  public:

@@ -57,7 +57,7 @@ Task<void> RepairDoor::run(std::optional<ring::Arc> arc) {
 }
 
 Task<std::string> RepairDoor::everywhere(RepairControl control) {
-  co_await with_.homes.control(control);
+  co_await with_.repairs.control(control);
   std::string silent;
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   for (const cluster::Node& node : view->nodes()) {

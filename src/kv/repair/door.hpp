@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kv/repair/desk.hpp"
-#include "kv/replica/part.hpp"
+#include "kv/repair/repair_collaborators.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>
@@ -29,7 +29,7 @@ Message encode_repair_control_reply();
 /// As seen from one loop; for use on that loop only. `node` tells of this node alone.
 class RepairDoor final : public RepairDesk {
  public:
-  RepairDoor(Collaborators with, RepairDesk& node) : with_(with), node_(node) {}
+  RepairDoor(RepairCollaborators with, RepairDesk& node) : with_(with), node_(node) {}
 
   Task<RepairStatus> status(bool all_arcs) override;
   /// Both reach every member that answers; others go on as before.
@@ -41,7 +41,7 @@ class RepairDoor final : public RepairDesk {
   /// Who did not answer, by name, with commas.
   Task<std::string> everywhere(RepairControl control);
 
-  Collaborators with_;
+  RepairCollaborators with_;
   RepairDesk& node_;
 };
 

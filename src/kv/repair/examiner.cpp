@@ -22,7 +22,7 @@ constexpr std::size_t hints_shown = 100;
 /// At this time nothing has expired: who looks drops nothing, and sees what is about to be dropped.
 constexpr WallTime before_all = 1;
 
-Task<Result<std::vector<KeptHint>>> hints_for(Collaborators with, NodeId target,
+Task<Result<std::vector<KeptHint>>> hints_for(RepairCollaborators with, NodeId target,
                                               std::string data_key) {
   std::vector<KeptHint> hints;
   const std::string prefix = hint_prefix(target, data_key);
@@ -40,7 +40,7 @@ Task<Result<std::vector<KeptHint>>> hints_for(Collaborators with, NodeId target,
 }
 
 /// What this node holds of the key, or keeps for those that are to hold it.
-Task<Result<KeptObject>> held_here(Collaborators with, std::shared_ptr<const Placed> placed,
+Task<Result<KeptObject>> held_here(RepairCollaborators with, std::shared_ptr<const Placed> placed,
                                    bool primary, Instant deadline) {
   if (!primary) co_return co_await kept_for_replicas(with, placed->arc, placed->data_key, deadline);
   Result<LocalObject> local =
@@ -50,7 +50,7 @@ Task<Result<KeptObject>> held_here(Collaborators with, std::shared_ptr<const Pla
   co_return KeptObject{std::move(local->object), std::move(context)};
 }
 
-Task<Result<KeptObject>> held_there(Collaborators with, std::shared_ptr<const Placed> placed,
+Task<Result<KeptObject>> held_there(RepairCollaborators with, std::shared_ptr<const Placed> placed,
                                     NodeId node, bool primary, Instant deadline) {
   const FetchOrder order{
       placed->view->epoch(), placed->data_key, placed->arc.n, false, !primary, before_all};
@@ -62,7 +62,7 @@ Task<Result<KeptObject>> held_there(Collaborators with, std::shared_ptr<const Pl
   co_return KeptObject{std::move(answer->object).value_or(Object()), std::move(answer->context)};
 }
 
-Task<KeyNotes> notes_of(Collaborators with, std::shared_ptr<const Placed> placed, NodeId node,
+Task<KeyNotes> notes_of(RepairCollaborators with, std::shared_ptr<const Placed> placed, NodeId node,
                         Instant deadline) {
   NotesOrder order{placed->arc, placed->data_key};
   Result<KeyNotes> notes = KeyNotes();
@@ -80,7 +80,7 @@ Task<KeyNotes> notes_of(Collaborators with, std::shared_ptr<const Placed> placed
 using Copies = Inbox<KeyCopy>;
 
 /// `copy` says of whom.
-Task<void> ask(Collaborators with, std::shared_ptr<const Placed> placed, KeyCopy copy,
+Task<void> ask(RepairCollaborators with, std::shared_ptr<const Placed> placed, KeyCopy copy,
                Instant deadline, std::shared_ptr<Copies> copies) {
   Task<Result<KeptObject>> asking =
       copy.node == with.self ? held_here(with, placed, copy.primary, deadline)
@@ -111,9 +111,9 @@ bool is_idle(const KeyCopy& copy) {
 
 }  // namespace
 
-Task<Result<KeyNotes>> notes_here(Collaborators with, NotesOrder order) {
+Task<Result<KeyNotes>> notes_here(RepairCollaborators with, NotesOrder order) {
   const std::string data_key = order.data_key;
-  Result<KeyNotes> notes = co_await with.homes.notes(std::move(order));
+  Result<KeyNotes> notes = co_await with.repairs.notes(std::move(order));
   if (!notes) co_return notes;
   const std::shared_ptr<const cluster::View> view = with.metadata.view();
   for (const cluster::Node& node : view->nodes()) {

@@ -4,22 +4,22 @@
 #include "kv/model/placed.hpp"
 #include "kv/repair/forensics.hpp"
 #include "kv/repair/key_notes.hpp"
-#include "kv/replica/part.hpp"
+#include "kv/repair/repair_collaborators.hpp"
 
 namespace ouro::kv {
 
 /// What this node knows of a key besides its object.
-Task<Result<KeyNotes>> notes_here(Collaborators with, NotesOrder order);
+Task<Result<KeyNotes>> notes_here(RepairCollaborators with, NotesOrder order);
 
 /// For one loop of a node.
 class Examiner final : public Forensics {
  public:
-  explicit Examiner(Collaborators with) : with_(with) {}
+  explicit Examiner(RepairCollaborators with) : with_(with) {}
 
   Task<Outcome<KeyReport>> examine(KeyName name, Instant deadline) override;
 
  private:
-  Collaborators with_;
+  RepairCollaborators with_;
 };
 
 }  // namespace ouro::kv

@@ -116,7 +116,7 @@ Task<Status> refill_after_repair(RepairedNode node) {
   if (!lost) co_return lost.error();
   if (*lost == 0 || (*lost == dealt->repairs && !dealt->refilling)) co_return Status();
   if (*lost != dealt->repairs) {
-    const Status given_up = co_await give_up_clocks(node.homes);
+    const Status given_up = co_await give_up_clocks(node.homes.homes());
     if (!given_up) co_return given_up;
     *dealt = {*lost, true};
     const Status noted = co_await write_row(node.db, *dealt);

@@ -9,7 +9,7 @@
 #include "base/file_system.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/replica/homes.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
@@ -21,7 +21,7 @@ struct RepairedNode {
   engine::Db& db;
   FileSystem& files;
   std::string directory;  ///< The database's.
-  Homes& homes;
+  TransferHomes& homes;
   const cluster::Metadata& metadata;
   Clock& clock;
   NodeId self{};

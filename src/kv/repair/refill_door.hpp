@@ -1,7 +1,7 @@
 // What does a node answer while it fetches what a repair of its database has cost it?
 #pragma once
 
-#include "kv/replica/homes.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
 
@@ -21,7 +21,7 @@ enum class RefillKind : std::uint16_t {
 /// borrows its parts.
 class RefillDoor final : public PeerHandler {
  public:
-  RefillDoor(Loop& loop, Homes& homes) : loop_(loop), homes_(homes) {}
+  RefillDoor(Loop& loop, TransferHomes& homes) : loop_(loop), homes_(homes) {}
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
 
@@ -29,7 +29,7 @@ class RefillDoor final : public PeerHandler {
   Task<bool> is_refilling(NodeId node, Instant deadline);
 
   Loop& loop_;
-  Homes& homes_;
+  TransferHomes& homes_;
 };
 
 }  // namespace ouro::kv

@@ -54,7 +54,7 @@ Task<void> RollCall::run() {
 }
 
 bool RollCall::is_time(const cluster::View& view) const {
-  const Collaborators& with = parts_.with;
+  const HintCollaborators& with = parts_.with;
   const Instant now = with.loop.clock().now();
   const bool wanted = now >= due_ || (view.epoch() != called_at_ && FormerKeys::may_exist(view));
   if (!wanted || view.target() || !view.stays(with.self) || parts_.arrivals.suffice(now))
@@ -65,7 +65,7 @@ bool RollCall::is_time(const cluster::View& view) const {
 }
 
 Task<Status> RollCall::call(std::shared_ptr<const cluster::View> view) {
-  const Collaborators& with = parts_.with;
+  const HintCollaborators& with = parts_.with;
   const WallTime then = parts_.horizon.time();
   // Twice: a hint, or a left arc, may have gone to an owner that had answered already.
   for (int turn = 0; turn < 2; ++turn) {

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "kv/hints/hint_arrivals.hpp"
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/repair/former_keys.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/storage/expiry.hpp"
 #include "runtime/nursery.hpp"
 
@@ -20,7 +20,7 @@ namespace ouro::kv {
 class RollCall {
  public:
   struct Parts {
-    Collaborators with;
+    HintCollaborators with;
     const HintArrivals& arrivals;
     ExpiryHorizon& horizon;
     FormerKeys& former_keys;

@@ -15,6 +15,14 @@
 
 namespace ouro::kv {
 
+/// What keeps another node from having all that this one has.
+struct Lacking {
+  bool away = false;         ///< It cannot be reached.
+  std::uint64_t writes = 0;  ///< That it lacked when it was last compared.
+  std::size_t unknown = 0;   ///< Arcs that were not compared since, or not handed over yet.
+  bool operator==(const Lacking&) const = default;
+};
+
 /// A node that was away, for a crash, a pause or a broken road, lacks what the others took
 /// meanwhile until hints and exchanges have brought it. A write without a context replaces what its
 /// coordinator holds: over an outdated copy it would replace too little and leave siblings, or a

@@ -15,8 +15,6 @@
 
 namespace ouro::kv {
 
-class HintDesk;
-
 /// Borrowed; all of it outlives the parts.
 struct Collaborators {
   NodeId self{};
@@ -29,7 +27,6 @@ struct Collaborators {
   HotKeys& hot_keys;
   SlowRequests& slow_requests;
   ForegroundGovernor& governor;
-  HintDesk& hints;
   PeerWatch& watch;
   HedgeBudget& hedges;
   ClockCheck& clocks;

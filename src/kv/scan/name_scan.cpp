@@ -5,6 +5,7 @@
 #include "kv/scan/page_scan.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
+#include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>

@@ -4,6 +4,7 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
@@ -51,33 +52,6 @@ std::unique_ptr<engine::Iterator> scan(const ArcSnapshot& at, engine::Range rang
 }
 
 }  // namespace
-
-std::string begin_of_last(engine::Iterator& rows, const engine::Range& range, std::size_t wanted) {
-  constexpr int steps_max = 4096;
-  const std::size_t enough = 2 * wanted + 64;
-  const auto count = [&rows, enough] {
-    std::size_t keys = 0;
-    for (; rows.valid() && keys < enough; rows.next()) ++keys;
-    return keys;
-  };
-  rows.seek_to_first();
-  if (!rows.valid() || count() < enough) return range.start;
-  std::string low = range.start, high = range.end;  // too many from `low` on, too few from `high`
-  for (int step = 0; step < steps_max; ++step) {
-    const std::string half = middle(low, high);
-    if (half <= low) break;
-    rows.seek(half);
-    std::string first = rows.valid() ? std::string(rows.key()) : std::string();
-    const std::size_t keys = count();
-    if (keys >= wanted && keys < enough) return first;
-    if (keys < wanted) {
-      high = half;
-    } else {
-      low = std::move(first);
-    }
-  }
-  return low;
-}
 
 Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits& limits) {
   const WantedKeys wanted(order);
@@ -179,29 +153,6 @@ Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode) {
   Page page;
   page.arcs.push_back(std::move(told));
   return page;
-}
-
-// The strings as binary fractions: added, then halved, with one byte more than the longer has.
-std::string middle(std::string_view low, std::string_view high) {
-  const std::size_t size = std::max(low.size(), high.size()) + 1;
-  const auto digit = [](std::string_view text, std::size_t at) {
-    return at < text.size() ? static_cast<unsigned char>(text[at]) : 0u;
-  };
-  std::vector<unsigned> sum(size);
-  unsigned carry = 0;
-  for (std::size_t i = size; i-- > 0;) {
-    const unsigned total = digit(low, i) + digit(high, i) + carry;
-    sum[i] = total & 0xff;
-    carry = total >> 8;
-  }
-  if (high.empty()) ++carry;
-  std::string half;
-  for (const unsigned value : sum) {
-    half.push_back(static_cast<char>((value + (carry << 8)) >> 1));
-    carry = value & 1;
-  }
-  while (half.size() > low.size() && half.back() == '\0') half.pop_back();
-  return half;
 }
 
 }  // namespace ouro::kv

@@ -33,12 +33,4 @@ Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode);
 Result<Page> read_kept(engine::Db& db, const cluster::View& view, const PageOrder& order,
                        const PageLimits& limits);
 
-/// Where to begin for the last keys of a range, which `rows` walks: a key from which on there are
-/// at least `wanted` and not many more, or the range's first.
-std::string begin_of_last(engine::Iterator& rows, const engine::Range& range, std::size_t wanted);
-
-/// A string about half way between two, low < high; an empty `high` is behind everything. Not
-/// greater than `low` if there is none of about their length.
-std::string middle(std::string_view low, std::string_view high);
-
 }  // namespace ouro::kv

@@ -1,6 +1,6 @@
 #include "kv/transfer/hand_over.hpp"
 
-#include "kv/replica/homes.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "kv/wire/wire.hpp"
 #include "kv/wire/wire_parts.hpp"
 #include "runtime/coroutine.hpp"

@@ -21,7 +21,7 @@
 namespace ouro::kv {
 
 class HomeStore;
-class Homes;
+class TransferHomes;
 
 /// Message::kind. For ever.
 enum class HandOverKind : std::uint16_t { take = 160, take_reply = 161 };
@@ -34,7 +34,7 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
 
 /// The node that is asked, on the loop of `homes`.
 struct Heir {
-  Homes& homes;
+  TransferHomes& homes;
   Statistics& statistics;
   std::shared_ptr<const cluster::View> view;
   NodeId self{};

@@ -64,7 +64,7 @@ Task<void> Mover::run() {
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     const std::pair now(view->ring().arc_count(), view->youngest());
     if (std::exchange(followed, now) != now)
-      co_await parts_.homes.follow(static_cast<unsigned>(std::countr_zero(now.first)));
+      co_await parts_.homes.homes().follow(static_cast<unsigned>(std::countr_zero(now.first)));
     begin_fetches();
     if (!dropping_) nursery_.spawn(drop_left());
     if (!closing_) co_await timer_->wait_until(parts_.control.clock().now() + look_again);
@@ -232,7 +232,7 @@ Task<void> Mover::drop_left() {
   dropping_ = true;
   const Instant now = parts_.control.clock().now();
   std::erase_if(not_taken_, [now](const auto& arc) { return arc.second <= now; });
-  const std::vector<ArcId> held = co_await parts_.homes.arcs();
+  const std::vector<ArcId> held = co_await parts_.homes.homes().arcs();
   for (const ArcId arc : held) {
     if (closing_) break;
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();

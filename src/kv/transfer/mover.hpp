@@ -10,8 +10,8 @@
 #include "cluster/liveness.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/state/arc_lists.hpp"
-#include "kv/replica/homes.hpp"
 #include "kv/transfer/old_owners.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
@@ -44,7 +44,7 @@ class Mover {
     const cluster::Liveness& liveness;
     Loop& control;
     NodeId self;
-    Homes& homes;  ///< As seen from the control loop.
+    TransferHomes& homes;  ///< As seen from the control loop.
   };
   explicit Mover(Parts parts);
 

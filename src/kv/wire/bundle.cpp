@@ -41,7 +41,7 @@ Result<std::vector<Message>> unbundle(BundleKind kind, const Message& message) {
   std::vector<Message> parts(strict.number(bundle_size_max));
   for (Message& part : parts) {
     part.kind = reader.fixed<std::uint16_t>();
-    part.meta = strict.text(meta_size_max);
+    part.meta = strict.text(ouro::meta_size_max);
     const std::size_t size = strict.number(attached.size());
     if (!strict.ok()) break;
     if (size > 0) part.attachment.push_back(attached.part(0, size));

@@ -20,7 +20,8 @@ TEST_CASE("a repaired node that is asked for differences offers all that it has 
   REQUIRE(left.run(left.home().forget_clock(arc1)));
 
   Loop& loop = left.world().loop(0);
-  Homes homes{{{&loop, &left.home(), &left.source()}}, HomeMap(), 0};
+  Homes stores{{{&loop, &left.home()}}, HomeMap(), 0};
+  TransferHomes homes{stores, {{&left.source()}}};
   RefillDoor door(loop, homes);
   const Instant deadline = loop.clock().now() + 10s;
   const Result<Opened> opened = decode_open_reply(

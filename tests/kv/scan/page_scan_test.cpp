@@ -1,6 +1,7 @@
 #include "kv/scan/page_scan.hpp"
 
 #include "kv/model/storage_key.hpp"
+#include "kv/storage/range_bisection.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"

@@ -1,7 +1,7 @@
 # The protobuf messages: generated, and seen by wire.cpp only.
 protoc = find_program('protoc')
 wire_generator = generator(protoc, output: ['@BASENAME@.pb.h', '@BASENAME@.pb.cc'],
-  arguments: ['--proto_path=@CURRENT_SOURCE_DIR@', '--cpp_out=@BUILD_DIR@', '@INPUT@'])
+  arguments: ['--proto_path=@CURRENT_SOURCE_DIR@/wire', '--cpp_out=@BUILD_DIR@', '@INPUT@'])
 kv_sources = files(
   'arc_figures.cpp',
   'flow/arc_load.cpp',

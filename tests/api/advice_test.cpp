@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ouro::api {
+namespace ouro::api::advice_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -142,4 +142,4 @@ TEST_CASE("fewer nodes than replicas, slow nodes and a missing leader are told")
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::advice_test

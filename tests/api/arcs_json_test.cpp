@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace ouro::api {
+namespace ouro::api::arcs_json_test {
 namespace {
 
 using nlohmann::json;
@@ -45,4 +45,4 @@ TEST_CASE("lines of the log are told as they were written, from the level that i
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::arcs_json_test

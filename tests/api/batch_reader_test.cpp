@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::api {
+namespace ouro::api::batch_reader_test {
 namespace {
 
 std::string told(const Checked<std::vector<BatchItem>>& items) {
@@ -66,4 +66,4 @@ TEST_CASE("long values are parts of the body") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::batch_reader_test

@@ -1,6 +1,8 @@
 #include "api/data/batch_json.hpp"
 #include "tests/api/bench.hpp"
 
+namespace batch_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 using Json = nlohmann::json;
@@ -230,3 +232,5 @@ TEST_CASE("where the rest of a batch is refused what was carried out is told all
   CHECK(results[0]["status"] == 201);
   for (const std::size_t at : {1u, 2u, 3u, 4u}) CHECK(results[at]["code"] == "overloaded");
 }
+
+}  // namespace batch_routes_test

@@ -1,6 +1,8 @@
 #include "cluster/apply/apply.hpp"
 #include "tests/api/bench.hpp"
 
+namespace bucket_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -247,3 +249,5 @@ TEST_CASE("a bucket is dropped if it has properties or keys") {
   CHECK(bench.ask(HttpMethod::del, "/v1/buckets/users").status == 204);
   CHECK(std::get<cluster::DropBucket>(*bench.administration.asked).name == "users");
 }
+
+}  // namespace bucket_routes_test

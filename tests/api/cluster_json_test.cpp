@@ -8,6 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
+namespace cluster_json_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -298,3 +300,5 @@ TEST_CASE("an abort without a number means the change that runs") {
   CHECK(std::get<cluster::Abort>(*named).change == 3);
   CHECK(code_of(parse_abort("{}", three_founders())) == "no_change");
 }
+
+}  // namespace cluster_json_test

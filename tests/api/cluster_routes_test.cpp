@@ -1,6 +1,8 @@
 #include "api/admin/cluster_problem.hpp"
 #include "tests/api/bench.hpp"
 
+namespace cluster_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -132,3 +134,5 @@ TEST_CASE("what if nodes joined: a plan, and nothing is staged") {
     CHECK(bench.ask(HttpMethod::post, "/v1/ring/what-if", body).status == 400);
   }
 }
+
+}  // namespace cluster_routes_test

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+namespace content_coding_stream_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -85,3 +87,5 @@ TEST_CASE("a stream that breaks off does so packed, too") {
   CHECK(packed.next().has_value());
   CHECK(!packed.next().has_value());
 }
+
+}  // namespace content_coding_stream_test

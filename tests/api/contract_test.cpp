@@ -8,6 +8,8 @@
 #include <set>
 #include <string>
 
+namespace contract_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -64,3 +66,5 @@ TEST_CASE("the contract has every route with its parameters, and no others") {
       if (methods.contains(method)) CHECK(served.contains(std::string(method) + " " + path));
     }
 }
+
+}  // namespace contract_test

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+namespace dashboard_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -79,3 +81,5 @@ TEST_CASE("a build without the dashboard says so") {
   CHECK(response.status == 404);
   CHECK(response.body.view().find("dashboard_disabled") != std::string_view::npos);
 }
+
+}  // namespace dashboard_test

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::api {
+namespace ouro::api::documents_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -165,4 +165,4 @@ TEST_CASE("a document that no node has is an error of each") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::documents_test

@@ -8,7 +8,7 @@
 
 #include <string>
 
-namespace ouro::api {
+namespace ouro::api::events_test {
 namespace {
 
 using nlohmann::json;
@@ -144,4 +144,4 @@ TEST_CASE("new epochs, a plan's course, leaders and dropped hints make facts") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::events_test

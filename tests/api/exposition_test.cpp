@@ -4,7 +4,7 @@
 
 #include <array>
 
-namespace ouro::api {
+namespace ouro::api::exposition_test {
 namespace {
 
 std::string write(MetricsFormat format) {
@@ -50,4 +50,4 @@ TEST_CASE("a histogram has growing buckets, a sum and a count") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::exposition_test

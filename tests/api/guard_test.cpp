@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+namespace guard_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -75,3 +77,5 @@ TEST_CASE("nobody hears at once that there is no room, and who finds some meanwh
 }
 
 }  // namespace
+
+}  // namespace guard_test

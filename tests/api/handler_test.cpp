@@ -1,5 +1,7 @@
 #include "tests/api/bench.hpp"
 
+namespace handler_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -171,3 +173,5 @@ TEST_CASE("a browser at / is shown the way to the dashboard, a program gets JSON
   CHECK(bench.ask(HttpMethod::get, "/ui").status == 302);
   CHECK(bench.ask(HttpMethod::get, "/ui/?demo=5").status == 200);
 }
+
+}  // namespace handler_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::api {
+namespace ouro::api::health_test {
 namespace {
 
 HealthSigns well() { return {{0.5, 0.1}, true, "", ""}; }
@@ -34,4 +34,4 @@ TEST_CASE("a node without its disk, without a cluster or on its way out lives, b
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::health_test

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace ouro::api {
+namespace ouro::api::hints_json_test {
 namespace {
 
 TEST_CASE("the document about hints names targets and adds them up") {
@@ -33,4 +33,4 @@ TEST_CASE("the document about hints names targets and adds them up") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::hints_json_test

@@ -1,5 +1,7 @@
 #include "tests/api/bench.hpp"
 
+namespace hints_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -35,3 +37,5 @@ TEST_CASE("what is wrong with a request about hints is said by name") {
   bench.hints.answer = Error{ErrorCode::unreachable, "not done by n2"};
   CHECK(status("/v1/hints/pause", "{}") == 503);
 }
+
+}  // namespace hints_routes_test

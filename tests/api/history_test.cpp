@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::api {
+namespace ouro::api::history_test {
 namespace {
 
 Row row_with(double get, double p99) {
@@ -40,4 +40,4 @@ TEST_CASE("a clock that was set back begins a new past") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::history_test

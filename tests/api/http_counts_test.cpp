@@ -5,6 +5,8 @@
 #include "api/monitoring/vitals/trouble.hpp"
 #include "tests/api/bench.hpp"
 
+namespace http_counts_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -67,3 +69,5 @@ TEST_CASE("what failed or took long about data is told, and nothing else") {
   answered("/readyz", 503, 1ms);
   CHECK(told == std::vector<unsigned>{200, 504});
 }
+
+}  // namespace http_counts_test

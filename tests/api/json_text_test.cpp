@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace ouro::api {
+namespace ouro::api::json_text_test {
 namespace {
 
 std::string text_of(std::string_view text) {
@@ -53,4 +53,4 @@ TEST_CASE("bytes that are no text become base64 under another name") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::json_text_test

@@ -3,6 +3,8 @@
 #include "api/http/value_meta.hpp"
 #include "tests/support/catch.hpp"
 
+namespace kv_fields_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -118,3 +120,5 @@ TEST_CASE("a preference is found among others") {
   CHECK(!prefers("return=minimal", "return=representation"));
   CHECK(!prefers("", "return=representation"));
 }
+
+}  // namespace kv_fields_test

@@ -3,6 +3,8 @@
 #include "api/http/value_meta.hpp"
 #include "tests/api/bench.hpp"
 
+namespace kv_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -149,3 +151,5 @@ TEST_CASE("a client may name its request") {
   CHECK(id_for("a b").size() == 15);
   CHECK(id_for(std::string(65, 'a')).size() == 15);
 }
+
+}  // namespace kv_routes_test

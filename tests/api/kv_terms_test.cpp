@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace kv_terms_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -65,3 +67,5 @@ TEST_CASE("a parameter that is out of range is named") {
   CHECK(code_of({{"sloppy", "1"}}).find("sloppy must be") == 0);
   CHECK(code_of({{"consistency", "most"}}).find("consistency must be") == 0);
 }
+
+}  // namespace kv_terms_test

@@ -4,6 +4,8 @@
 
 #include <memory>
 
+namespace liveness_json_test {
+
 using namespace ouro;
 
 TEST_CASE("a node tells whom it hears, and how") {
@@ -54,3 +56,5 @@ TEST_CASE("a node tells since when it saw another as it does") {
       {"at":"1970-01-01T00:00:16.000Z","state":"dead","degraded":false}]}])"));
   CHECK(api::Json::parse(api::sightings_json(look, sightings, ""))["members"].size() == 2);
 }
+
+}  // namespace liveness_json_test

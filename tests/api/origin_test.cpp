@@ -3,6 +3,8 @@
 #include "tests/api/fake_administration.hpp"
 #include "tests/support/fixed_metadata.hpp"
 
+namespace origin_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -72,3 +74,5 @@ TEST_CASE("a person may follow a link from elsewhere, a frame and a form may not
   CHECK(visit("iframe", HttpMethod::get) == "foreign_origin");
   CHECK(visit("document", HttpMethod::post) == "foreign_origin");
 }
+
+}  // namespace origin_test

@@ -14,7 +14,7 @@
 #include <algorithm>
 #include <exception>
 
-namespace ouro::api {
+namespace ouro::api::overload_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -135,4 +135,4 @@ TEST_CASE("a node that is flooded serves as many as ever, in time, and all when 
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::overload_test

@@ -9,7 +9,7 @@
 
 #include <set>
 
-namespace ouro::api {
+namespace ouro::api::overview_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -133,4 +133,4 @@ TEST_CASE("what the hints' document says is understood, and nonsense is nothing"
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::overview_test

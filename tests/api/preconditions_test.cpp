@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace preconditions_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -85,3 +87,5 @@ TEST_CASE("a part of another version is not asked for") {
   fields.if_range = "";
   CHECK(!wanted_range(fields, "ab", 10));
 }
+
+}  // namespace preconditions_test

@@ -8,6 +8,8 @@
 #include <atomic>
 #include <string>
 
+namespace read_only_test {
+
 using namespace ouro;
 
 namespace {
@@ -74,3 +76,5 @@ TEST_CASE("answers of a node that is read-only say so") {
 TEST_CASE("a door that stands open lets changes through") {
   CHECK(refusal(HttpMethod::put, "/v1/kv/b/k", false) == 0);
 }
+
+}  // namespace read_only_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::api {
+namespace ouro::api::repair_routes_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -103,4 +103,4 @@ TEST_CASE("a node's document of anti-entropy says of each arc who lacks what") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::repair_routes_test

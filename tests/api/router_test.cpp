@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace router_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -124,3 +126,5 @@ TEST_CASE("a key of 4096 bytes is served and one of 4097 is too long") {
   CHECK(problem.status == 414);
   CHECK(problem.code == "key_too_long");
 }
+
+}  // namespace router_test

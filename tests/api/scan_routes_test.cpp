@@ -1,6 +1,8 @@
 #include "api/data/new_key.hpp"
 #include "tests/api/bench.hpp"
 
+namespace scan_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 using Json = nlohmann::json;
@@ -164,3 +166,5 @@ TEST_CASE("a key made by the server is a UUID that sorts by time") {
   CHECK(first < second);
   CHECK(new_key(1'700'000'000'000'000, random) != first);
 }
+
+}  // namespace scan_routes_test

@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace text_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -30,3 +32,5 @@ TEST_CASE("numbers are decimal, unsigned and short") {
     CHECK(!parse_number(wrong));
   }
 }
+
+}  // namespace text_test

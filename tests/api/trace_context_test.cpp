@@ -1,5 +1,7 @@
 #include "tests/api/bench.hpp"
 
+namespace trace_context_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -58,3 +60,5 @@ TEST_CASE("requests that nobody follows have no trace, unless one in so many is 
   REQUIRE(bench.spans.all.size() == 1);
   CHECK(bench.spans.all[0].parent == 0);
 }
+
+}  // namespace trace_context_test

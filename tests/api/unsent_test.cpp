@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::api {
+namespace ouro::api::unsent_test {
 namespace {
 
 constexpr std::size_t large = Unsent::small + 1;
@@ -139,4 +139,4 @@ TEST_CASE("an answer may be taken after the node's interface has ended") {
 }
 
 }  // namespace
-}  // namespace ouro::api
+}  // namespace ouro::api::unsent_test

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+namespace value_response_test {
+
 using namespace ouro;
 using namespace ouro::api;
 
@@ -253,3 +255,5 @@ TEST_CASE("each failure has its status") {
   CHECK(status_of(kv::FailureCode::too_many_siblings) == 409);
   CHECK(status_of(kv::FailureCode::no_space) == 507);
 }
+
+}  // namespace value_response_test

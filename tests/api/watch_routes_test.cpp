@@ -1,5 +1,7 @@
 #include "tests/api/bench.hpp"
 
+namespace watch_routes_test {
+
 using namespace ouro;
 using namespace ouro::api;
 using Json = nlohmann::json;
@@ -88,3 +90,5 @@ TEST_CASE("a watch that cannot be is refused") {
   bench.watcher.refusal->code = kv::FailureCode::cursor_too_old;
   CHECK(bench.ask(HttpMethod::get, "/v1/watch/users?since=old").status == 410);
 }
+
+}  // namespace watch_routes_test

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace ouro {
+namespace ouro::base64_test {
 namespace {
 
 TEST_CASE("the examples of RFC 4648") {
@@ -63,4 +63,4 @@ TEST_CASE("the error names the character") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::base64_test

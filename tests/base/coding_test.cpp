@@ -4,7 +4,7 @@
 
 #include <limits>
 
-namespace ouro {
+namespace ouro::coding_test {
 namespace {
 
 TEST_CASE("what was put is read back in the same order") {
@@ -55,4 +55,4 @@ TEST_CASE("big-endian numbers sort as bytes") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::coding_test

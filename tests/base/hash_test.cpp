@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace ouro {
+namespace ouro::hash_test {
 namespace {
 
 // Data on disk depends on these: a change here is a change of every format.
@@ -25,4 +25,4 @@ TEST_CASE("hashing in pieces gives the hash of the whole") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::hash_test

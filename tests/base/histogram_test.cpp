@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace ouro {
+namespace ouro::histogram_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -84,4 +84,4 @@ TEST_CASE("a histogram without values has percentiles of zero") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::histogram_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro {
+namespace ouro::lane_pool_test {
 namespace {
 
 /// Runs a job when the test says so.
@@ -81,4 +81,4 @@ TEST_CASE("what still waits when the lanes go is let go of unrun") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::lane_pool_test

@@ -9,7 +9,7 @@
 #include <new>
 #include <utility>
 
-namespace ouro {
+namespace ouro::pages_test {
 namespace {
 
 bool all_zero(const Pages& pages) {
@@ -58,4 +58,4 @@ TEST_CASE("more pages than there are addresses are refused") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::pages_test

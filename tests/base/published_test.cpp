@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-namespace ouro {
+namespace ouro::published_test {
 namespace {
 
 TEST_CASE("readers see what was published last") {
@@ -85,4 +85,4 @@ TEST_CASE("readers on many threads never see a value that is gone") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::published_test

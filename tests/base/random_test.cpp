@@ -4,7 +4,7 @@
 
 #include <array>
 
-namespace ouro {
+namespace ouro::random_test {
 namespace {
 
 TEST_CASE("one seed, one history") {
@@ -27,4 +27,4 @@ TEST_CASE("bounded draws stay in bounds and reach all of them") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::random_test

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+namespace cluster_report_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -220,3 +222,5 @@ TEST_CASE("sizes are told in the unit that fits") {
   CHECK(size_text(1536) == "1.5 KiB");
   CHECK(size_text(std::uint64_t{1} << 50) == "1024.0 TiB");
 }
+
+}  // namespace cluster_report_test

@@ -5,6 +5,8 @@
 
 #include <array>
 
+namespace command_line_test {
+
 using namespace ouro::cli;
 
 namespace {
@@ -178,3 +180,5 @@ TEST_CASE("recover looks unless it is told who leads") {
   CHECK(has(mistake({"cluster", "recover", "d", "--lead", "--follow", "1f@4.5"}), "--lead"));
   CHECK(has(mistake({"cluster", "recover"}), "DIR"));
 }
+
+}  // namespace command_line_test

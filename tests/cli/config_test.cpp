@@ -3,6 +3,8 @@
 #include "cli/serve.hpp"
 #include "tests/support/catch.hpp"
 
+namespace config_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -194,3 +196,5 @@ TEST_CASE("a configured host that others can reach is refused too") {
   command.settings["http_port"] = "1";  // of itself a node says nothing beside its table
   CHECK_FALSE(settle_config(command, text).has_value());
 }
+
+}  // namespace config_test

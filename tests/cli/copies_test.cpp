@@ -1,6 +1,8 @@
 #include "cli/commands/copies.hpp"
 #include "tests/support/catch.hpp"
 
+namespace copies_test {
+
 using namespace ouro::cli;
 using Kind = ImportedLine::Kind;
 
@@ -44,3 +46,5 @@ TEST_CASE("of an answer what belongs to the value is exported") {
   CHECK(exported_value(answer).dump() ==
         R"({"value":"v","content_type":"t","expires":"e","meta":{}})");
 }
+
+}  // namespace copies_test

@@ -7,6 +7,8 @@
 #include <set>
 #include <string>
 
+namespace demo_load_test {
+
 using namespace ouro::cli;
 
 TEST_CASE("a shop is filled before people come") {
@@ -39,3 +41,5 @@ TEST_CASE("people look more than they change, and do a bit of everything") {
   CHECK(carts > 500);
   CHECK(lists > 20);
 }
+
+}  // namespace demo_load_test

@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace demo_plan_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -86,3 +88,5 @@ TEST_CASE("the state of a demo is read as it was written") {
   CHECK(!decode_state("{}").has_value());
   CHECK(!decode_state("not json").has_value());
 }
+
+}  // namespace demo_plan_test

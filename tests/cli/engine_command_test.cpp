@@ -8,6 +8,8 @@
 #include <variant>
 #include <vector>
 
+namespace engine_command_test {
+
 using namespace ouro::cli;
 
 namespace {
@@ -141,3 +143,5 @@ TEST_CASE("help of each engine command is no mistake") {
     CHECK(usage.text.find(std::string("ouro engine ") + word) != std::string::npos);
   }
 }
+
+}  // namespace engine_command_test

@@ -5,6 +5,8 @@
 #include "cli/report.hpp"
 #include "tests/support/catch.hpp"
 
+namespace key_commands_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -90,3 +92,5 @@ TEST_CASE("an answer that is not Ouro's is refused") {
   CHECK(!ring_text("<html>").has_value());
   CHECK(!locate_text("[]").has_value());
 }
+
+}  // namespace key_commands_test

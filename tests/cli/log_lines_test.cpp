@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace log_lines_test {
+
 using namespace ouro::cli;
 
 TEST_CASE("the logs of several nodes are followed in the order of time, each line once") {
@@ -21,3 +23,5 @@ TEST_CASE("the logs of several nodes are followed in the order of time, each lin
     {"node":"n2","lines":[{"number":1,"at":"2026-01-01T00:00:09.000Z","level":"info","text":"d"}]}]})");
   CHECK(lines.next(restarted) == "2026-01-01T00:00:09.000Z n2 info d\n");
 }
+
+}  // namespace log_lines_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::cli {
+namespace ouro::cli::manual_test {
 namespace {
 
 /// A small tree like the command's.
@@ -104,4 +104,4 @@ TEST_CASE("an archive is whole blocks, and its sums are right") {
 }
 
 }  // namespace
-}  // namespace ouro::cli
+}  // namespace ouro::cli::manual_test

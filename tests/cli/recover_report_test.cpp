@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+namespace recover_report_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -65,3 +67,5 @@ TEST_CASE("scripts see the same") {
   CHECK(json.at("last") == 57);
   CHECK(json.at("voters").size() == 3);
 }
+
+}  // namespace recover_report_test

@@ -3,6 +3,8 @@
 #include "cli/settings.hpp"
 #include "tests/support/catch.hpp"
 
+namespace reload_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -51,3 +53,5 @@ TEST_CASE("nothing changed is said, too") {
   CHECK(reload_text(reload) == "changed=nothing");
   CHECK(reload_json(reload) == R"({"changed":[],"restart":[]})");
 }
+
+}  // namespace reload_test

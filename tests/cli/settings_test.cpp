@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-namespace ouro::cli {
+namespace ouro::cli::settings_test {
 namespace {
 
 Environment environment_with(std::string name, std::string value) {
@@ -95,4 +95,4 @@ TEST_CASE("an event that repeats is written so often and then counted") {
 }
 
 }  // namespace
-}  // namespace ouro::cli
+}  // namespace ouro::cli::settings_test

@@ -6,6 +6,8 @@
 
 #include <string>
 
+namespace traces_test {
+
 using namespace ouro;
 using namespace ouro::cli;
 
@@ -64,3 +66,5 @@ TEST_CASE("what nobody collects does not pile up") {
     spans.take(Span());
   CHECK(spans.dropped.value() >= 10);
 }
+
+}  // namespace traces_test

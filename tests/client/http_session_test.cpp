@@ -1,7 +1,7 @@
 #include "client/load/http_session.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::client {
+namespace ouro::client::http_session_test {
 namespace {
 
 HttpSession session() { return HttpSession({.host = "h", .query = "w=3", .value = "abc"}); }
@@ -72,4 +72,4 @@ TEST_CASE("a read-modify-write is answered with its write") {
 }
 
 }  // namespace
-}  // namespace ouro::client
+}  // namespace ouro::client::http_session_test

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-namespace ouro::client {
+namespace ouro::client::load_test {
 namespace {
 
 /// Answers every request that ends with an empty line, until its last client has left.
@@ -131,4 +131,4 @@ TEST_CASE("a load without a server says so") {
 }
 
 }  // namespace
-}  // namespace ouro::client
+}  // namespace ouro::client::load_test

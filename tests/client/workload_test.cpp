@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-namespace ouro::client {
+namespace ouro::client::workload_test {
 namespace {
 
 constexpr int many = 100'000;
@@ -80,4 +80,4 @@ TEST_CASE("a seed decides the sequence") {
 }
 
 }  // namespace
-}  // namespace ouro::client
+}  // namespace ouro::client::workload_test

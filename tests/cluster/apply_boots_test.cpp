@@ -3,7 +3,7 @@
 
 #include <limits>
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_boots_test {
 namespace {
 
 using namespace testing;
@@ -107,4 +107,4 @@ TEST_CASE("arcs on their way go on in new sessions after a bucket was dropped") 
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_boots_test

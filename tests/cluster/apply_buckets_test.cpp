@@ -5,7 +5,7 @@
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_buckets_test {
 namespace {
 
 using namespace testing;
@@ -327,4 +327,4 @@ TEST_CASE("a bucket that began anew while a node was silent keeps its former gen
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_buckets_test

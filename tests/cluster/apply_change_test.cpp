@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_change_test {
 namespace {
 
 using namespace testing;
@@ -486,4 +486,4 @@ TEST_CASE("doubling the arcs moves nothing and fences all") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_change_test

@@ -2,7 +2,7 @@
 #include "cluster/state/rules.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_members_test {
 namespace {
 
 using namespace testing;
@@ -268,4 +268,4 @@ TEST_CASE("a node that others on other machines cannot reach is refused, and tol
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_members_test

@@ -2,7 +2,7 @@
 #include "cluster/state/names.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_names_test {
 namespace {
 
 using namespace testing;
@@ -57,4 +57,4 @@ TEST_CASE("what the members said before arcs changed says nothing, but names can
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_names_test

@@ -1,7 +1,7 @@
 // What operators want done, until it is committed.
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::apply_staging_test {
 namespace {
 
 using namespace testing;
@@ -132,4 +132,4 @@ TEST_CASE("nothing is staged for nodes of the running change, but for others") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::apply_staging_test

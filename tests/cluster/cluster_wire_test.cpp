@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::cluster_wire_test {
 namespace {
 
 Welcome welcome() {
@@ -84,4 +84,4 @@ TEST_CASE("whoever had an id and is no member was removed") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::cluster_wire_test

@@ -3,7 +3,7 @@
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::departures_test {
 namespace {
 
 using namespace testing;
@@ -50,4 +50,4 @@ TEST_CASE("an acknowledged write is on as few nodes as the weakest bucket asks f
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::departures_test

@@ -4,7 +4,7 @@
 #include "sim/lane.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::identity_test {
 namespace {
 
 constexpr engine::TableId system = 0;
@@ -122,4 +122,4 @@ TEST_CASE("contacts are kept until the log knows better") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::identity_test

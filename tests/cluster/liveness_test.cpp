@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 
-namespace ouro::cluster {
+namespace ouro::cluster::liveness_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -255,4 +255,4 @@ TEST_CASE("closing ends all work") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::liveness_test

@@ -5,7 +5,7 @@
 #include "cluster/state/command_codec.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::metadata_codec_test {
 namespace {
 
 using namespace testing;
@@ -213,4 +213,4 @@ TEST_CASE("a command that older nodes could not read waits for the cluster's fea
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::metadata_codec_test

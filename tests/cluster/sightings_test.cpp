@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::sightings_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -70,4 +70,4 @@ TEST_CASE("of a member that comes and goes the newest changes stay") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::sightings_test

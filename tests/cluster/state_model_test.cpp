@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <map>
 
-namespace ouro::cluster {
+namespace ouro::cluster::state_model_test {
 namespace {
 
 using namespace testing;
@@ -243,4 +243,4 @@ TEST_CASE("no order of commands makes a state that contradicts itself") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::state_model_test

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace ouro::cluster {
+namespace ouro::cluster::steward_plan_test {
 namespace {
 
 using namespace testing;
@@ -120,4 +120,4 @@ TEST_CASE("a lost node is not waited for") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::steward_plan_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::cluster::swim {
+namespace ouro::cluster::swim::swim_coding_test {
 namespace {
 
 Record record_of(std::uint32_t id) {
@@ -95,4 +95,4 @@ TEST_CASE("records that make no sense are refused") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster::swim
+}  // namespace ouro::cluster::swim::swim_coding_test

@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-namespace ouro::cluster::swim {
+namespace ouro::cluster::swim::swim_faults_test {
 namespace {
 
 constexpr NodeId n1{1}, n2{2}, n3{3};
@@ -197,4 +197,4 @@ TEST_CASE("a seed decides everything") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster::swim
+}  // namespace ouro::cluster::swim::swim_faults_test

@@ -4,7 +4,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::cluster::swim {
+namespace ouro::cluster::swim::swim_rules_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -497,4 +497,4 @@ TEST_CASE("a dead member is probed now and then, and lives again if it answers")
 }
 
 }  // namespace
-}  // namespace ouro::cluster::swim
+}  // namespace ouro::cluster::swim::swim_rules_test

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
-namespace ouro::cluster::swim {
+namespace ouro::cluster::swim::swim_scale_test {
 namespace {
 
 constexpr NodeId victim{7};
@@ -97,4 +97,4 @@ TEST_CASE("how long a failure takes to be seen by all, over many seeds", "[.figu
 }
 
 }  // namespace
-}  // namespace ouro::cluster::swim
+}  // namespace ouro::cluster::swim::swim_scale_test

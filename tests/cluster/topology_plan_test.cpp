@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace ouro::cluster {
+namespace ouro::cluster::topology_plan_test {
 namespace {
 
 using namespace testing;
@@ -209,4 +209,4 @@ TEST_CASE("the view of a state has its lists, phases, buckets and all its member
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::topology_plan_test

@@ -5,7 +5,7 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
 
-namespace ouro::cluster {
+namespace ouro::cluster::view_test {
 namespace {
 
 Settings three_nodes() {
@@ -122,4 +122,4 @@ TEST_CASE("a view tells when an arc changed last") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::view_test

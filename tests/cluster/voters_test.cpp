@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-namespace ouro::cluster {
+namespace ouro::cluster::voters_test {
 namespace {
 
 using Nodes = std::vector<NodeId>;
@@ -96,4 +96,4 @@ TEST_CASE("a choice given back is repeated") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::voters_test

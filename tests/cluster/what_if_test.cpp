@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace ouro::cluster {
+namespace ouro::cluster::what_if_test {
 namespace {
 
 using namespace testing;
@@ -101,4 +101,4 @@ TEST_CASE("what a change has still to copy gets less until it is nothing") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::what_if_test

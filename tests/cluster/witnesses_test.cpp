@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace ouro::cluster {
+namespace ouro::cluster::witnesses_test {
 namespace {
 
 using namespace testing;
@@ -80,4 +80,4 @@ TEST_CASE("nobody is asked for a second copy where nobody leaves") {
 }
 
 }  // namespace
-}  // namespace ouro::cluster
+}  // namespace ouro::cluster::witnesses_test

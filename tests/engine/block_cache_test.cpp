@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-namespace ouro::engine {
+namespace ouro::engine::block_cache_test {
 namespace {
 
 /// A block that may be cached in `slot`.
@@ -261,4 +261,4 @@ TEST_CASE("threads share the cache", "[thread]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::block_cache_test

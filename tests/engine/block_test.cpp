@@ -7,7 +7,7 @@
 #include <cstring>
 #include <utility>
 
-namespace ouro::engine {
+namespace ouro::engine::block_test {
 namespace {
 
 std::shared_ptr<const Block> parse(std::string_view bytes) {
@@ -155,4 +155,4 @@ TEST_CASE("a malformed block is refused and never read past its end") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::block_test

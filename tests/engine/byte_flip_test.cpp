@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::byte_flip_test {
 namespace {
 
 constexpr sim::CrashPolicy keep{sim::UnsyncedBytes::kept, sim::UnsyncedNames::kept, 0};
@@ -136,4 +136,4 @@ TEST_CASE("a flipped byte anywhere in an export is refused, and nothing of it is
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::byte_flip_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::checkpoint_test {
 namespace {
 
 const sim::CrashPolicy harsh{sim::UnsyncedBytes::lost, sim::UnsyncedNames::lost, 0};
@@ -120,4 +120,4 @@ TEST_CASE("a checkpoint holds what was taken in and not what was dropped", "[che
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::checkpoint_test

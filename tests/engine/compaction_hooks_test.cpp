@@ -4,7 +4,7 @@
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/table_fixture.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::compaction_hooks_test {
 namespace {
 
 using Items = std::vector<Item>;
@@ -176,4 +176,4 @@ TEST_CASE("the middle of a long queue is not rewritten as its ends move") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::compaction_hooks_test

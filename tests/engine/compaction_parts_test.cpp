@@ -7,7 +7,7 @@
 #include <set>
 #include <thread>
 
-namespace ouro::engine {
+namespace ouro::engine::compaction_parts_test {
 namespace {
 
 Options small() {
@@ -212,4 +212,4 @@ TEST_CASE("a move is installed, survives reopening, and its file stays") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::compaction_parts_test

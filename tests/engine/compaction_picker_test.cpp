@@ -6,7 +6,7 @@
 #include <deque>
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::compaction_picker_test {
 namespace {
 
 constexpr std::uint64_t megabyte = 1 << 20;
@@ -215,4 +215,4 @@ TEST_CASE("parts of a merge over tokens are cut inside of files") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::compaction_picker_test

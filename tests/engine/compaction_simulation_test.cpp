@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::compaction_simulation_test {
 namespace {
 
 constexpr std::size_t slots = 1024;  // of the key space
@@ -157,4 +157,4 @@ TEST_CASE("the cost of ten overwrites stays within its bounds for sets of any si
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::compaction_simulation_test

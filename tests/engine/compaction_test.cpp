@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace ouro::engine {
+namespace ouro::engine::compaction_test {
 namespace {
 
 Options small() {
@@ -374,4 +374,4 @@ TEST_CASE("whatever is flushed and compacted, every snapshot reads what it alway
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::compaction_test

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::concurrency_test {
 namespace {
 
 // The value of a key is made of the key and a number, so that a reader can tell a value that was
@@ -207,4 +207,4 @@ TEST_CASE("threads see whole batches, never older ones, and lose none", "[engine
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::concurrency_test

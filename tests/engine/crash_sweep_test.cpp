@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::crash_sweep_test {
 namespace {
 
 /// How a database is run: its options and the number of its compaction lanes.
@@ -138,4 +138,4 @@ TEST_CASE("a crash between any two steps of the parts of a compaction loses noth
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::crash_sweep_test

@@ -11,7 +11,7 @@
 #include <thread>
 #include <utility>
 
-namespace ouro::engine {
+namespace ouro::engine::current_state_test {
 namespace {
 
 /// Far beyond what the work takes; only a thread that waits for ever gets there.
@@ -83,4 +83,4 @@ TEST_CASE("a reading that ends within an update may dispose of an old state", "[
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::current_state_test

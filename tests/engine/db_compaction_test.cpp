@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::db_compaction_test {
 namespace {
 
 /// Three compaction lanes, each driven on its own.
@@ -133,4 +133,4 @@ TEST_CASE("a refused commit asks again for a compaction that failed", "[engine]"
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::db_compaction_test

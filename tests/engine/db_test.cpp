@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::db_test {
 namespace {
 
 struct Fixture {
@@ -401,4 +401,4 @@ TEST_CASE("files nobody needs go away", "[engine]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::db_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::fault_paths_test {
 namespace {
 
 constexpr sim::CrashPolicy keep{sim::UnsyncedBytes::kept, sim::UnsyncedNames::kept, 0};
@@ -200,4 +200,4 @@ TEST_CASE("a disk that stays full from any operation on loses nothing acknowledg
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::fault_paths_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::fault_sweep_test {
 namespace {
 
 void check_after_fault(TestDb& db, sim::FileSystem& files, const History& history,
@@ -68,4 +68,4 @@ TEST_CASE("a full disk at any operation loses nothing acknowledged", "[engine][f
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::fault_sweep_test

@@ -3,7 +3,7 @@
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::filter_test {
 namespace {
 
 std::vector<std::uint64_t> hashes(std::uint64_t seed, std::size_t count) {
@@ -61,4 +61,4 @@ TEST_CASE("bytes that are no filter are refused") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::filter_test

@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::golden_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -204,4 +204,4 @@ TEST_CASE("write the golden files of this version", "[.golden-write]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::golden_test

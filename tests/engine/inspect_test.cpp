@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::inspect_test {
 namespace {
 
 std::unique_ptr<Inspector> inspected(FileSystem& files) {
@@ -159,4 +159,4 @@ TEST_CASE("what is printed of a key can be typed again", "[engine][inspect]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::inspect_test

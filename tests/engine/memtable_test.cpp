@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::memtable_test {
 namespace {
 
 std::optional<Memtable::Found> get(const Memtable& memtable, TableId table, std::string_view key,
@@ -292,4 +292,4 @@ TEST_CASE("readers miss nothing while crowded buckets are divided", "[engine][me
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::memtable_test

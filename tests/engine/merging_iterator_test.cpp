@@ -2,7 +2,7 @@
 
 #include "tests/engine/table_fixture.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::merging_iterator_test {
 namespace {
 
 std::unique_ptr<EntryIterator> over(std::vector<Item> items, std::size_t fail_at = SIZE_MAX) {
@@ -70,4 +70,4 @@ TEST_CASE("a source that fails at once is noticed") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::merging_iterator_test

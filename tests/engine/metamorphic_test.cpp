@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine::metamorphic {
+namespace ouro::engine::metamorphic::metamorphic_test {
 namespace {
 
 template <class T, std::size_t count>
@@ -129,4 +129,4 @@ TEST_CASE("the shrinker leaves only what a failure needs", "[engine][metamorphic
 }
 
 }  // namespace
-}  // namespace ouro::engine::metamorphic
+}  // namespace ouro::engine::metamorphic::metamorphic_test

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::model_test {
 namespace {
 
 struct Held {
@@ -185,4 +185,4 @@ TEST_CASE("a database under random use says what a map says", "[engine][model]")
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::model_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::page_pool_test {
 namespace {
 
 constexpr std::size_t page = Pages::huge_page_bytes;
@@ -59,4 +59,4 @@ TEST_CASE("no more than a quarter of a memtable is kept ready") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::page_pool_test

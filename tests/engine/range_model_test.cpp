@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::range_model_test {
 namespace {
 
 constexpr std::uint64_t keys = 120;
@@ -217,4 +217,4 @@ TEST_CASE("a drop under writes cuts them at one moment", "[ranges][thread]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::range_model_test

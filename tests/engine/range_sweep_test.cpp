@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::range_sweep_test {
 namespace {
 
 const Range swept{key_of(10), key_of(40)};
@@ -218,4 +218,4 @@ TEST_CASE("an export that fails leaves its directory empty", "[ranges][fault]") 
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::range_sweep_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::ranges_test {
 namespace {
 
 struct Fixture {
@@ -350,4 +350,4 @@ TEST_CASE("a failed database drops and takes in nothing", "[ranges]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::ranges_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::recovery_test {
 namespace {
 
 constexpr sim::CrashPolicy harsh{sim::UnsyncedBytes::lost, sim::UnsyncedNames::lost, 0};
@@ -246,4 +246,4 @@ TEST_CASE("edits keep what they say, and tags of the future are told apart", "[e
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::recovery_test

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::repair_test {
 namespace {
 
 RepairReport repaired(FileSystem& files, const RepairOptions& options = {}) {
@@ -367,4 +367,4 @@ TEST_CASE("a failing operation leaves what was there or what was repaired", "[en
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::repair_test

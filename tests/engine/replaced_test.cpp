@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::replaced_test {
 namespace {
 
 using Numbers = std::set<std::uint64_t>;
@@ -210,4 +210,4 @@ TEST_CASE("parts are read as they were written, and nothing else is", "[engine]"
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::replaced_test

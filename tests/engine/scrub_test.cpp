@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace ouro::engine {
+namespace ouro::engine::scrub_test {
 namespace {
 
 struct Fixture {
@@ -119,4 +119,4 @@ TEST_CASE("an empty database is scrubbed at once", "[scrub]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::scrub_test

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::survey_test {
 namespace {
 
 constexpr DbIdentity identity{'t', 'e', 's', 't', 's', 'u', 'r', 'v'};
@@ -116,4 +116,4 @@ TEST_CASE("edits behind a damaged one still tell which files were given up", "[e
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::survey_test

@@ -2,7 +2,7 @@
 #include "engine/table/table_format.hpp"
 #include "tests/engine/table_fixture.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::table_damage_test {
 namespace {
 
 Options tiny() {
@@ -190,4 +190,4 @@ TEST_CASE("a table's bytes are the same for ever") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::table_damage_test

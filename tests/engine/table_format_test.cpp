@@ -2,7 +2,7 @@
 
 #include "tests/engine/table_fixture.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::table_format_test {
 namespace {
 
 constexpr std::uint64_t block_size = 100;
@@ -83,4 +83,4 @@ TEST_CASE("seeds differ between databases and files") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::table_format_test

@@ -2,7 +2,7 @@
 
 #include "engine/db.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::table_test {
 namespace {
 
 Found find(const TableReader& table, std::string_view key, Sequence at_most,
@@ -238,4 +238,4 @@ TEST_CASE("a failure of the disk anywhere in writing a table is reported") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::table_test

@@ -3,7 +3,7 @@
 #include "engine/table/merging_iterator.hpp"
 #include "tests/engine/table_fixture.hpp"
 
-namespace ouro::engine {
+namespace ouro::engine::version_test {
 namespace {
 
 std::string value_of(const Version& version, std::string_view key, Sequence at_most = 1000) {
@@ -154,4 +154,4 @@ TEST_CASE("a version goes on reading files that a later one removed") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::version_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::engine {
+namespace ouro::engine::wal_test {
 namespace {
 
 constexpr std::uint64_t number = 7;
@@ -267,4 +267,4 @@ TEST_CASE("an error while reading a log is not its end", "[engine]") {
 }
 
 }  // namespace
-}  // namespace ouro::engine
+}  // namespace ouro::engine::wal_test

@@ -25,7 +25,7 @@ int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
 }
 
-namespace ouro {
+namespace ouro::short_test {
 namespace {
 
 using Target = int (*)(const std::uint8_t*, std::size_t);
@@ -100,4 +100,4 @@ TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::short_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::arc_load_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -40,4 +40,4 @@ TEST_CASE("when the arcs are doubled counting goes on with the new ones") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::arc_load_test

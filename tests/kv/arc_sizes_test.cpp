@@ -2,7 +2,7 @@
 #include "kv/storage/arc_sizes.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::arc_sizes_test {
 namespace {
 
 /// Keys evenly over the arc.
@@ -78,4 +78,4 @@ TEST_CASE("sizes travel whole") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::arc_sizes_test

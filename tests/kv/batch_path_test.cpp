@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+namespace batch_path_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -89,3 +91,5 @@ TEST_CASE("a small batch does not wait for large ones") {
   CHECK((small && *small));
   bench.scheduler.run_for(10min);
 }
+
+}  // namespace batch_path_test

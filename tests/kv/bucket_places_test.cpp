@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::bucket_places_test {
 namespace {
 
 void index_all(TransferHost& host) {
@@ -130,4 +130,4 @@ TEST_CASE("a page of a small bucket reads past the others", "[places]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::bucket_places_test

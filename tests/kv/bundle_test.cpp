@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::bundle_test {
 namespace {
 
 Message message(std::uint16_t kind, std::string meta, std::string attached) {
@@ -59,4 +59,4 @@ TEST_CASE("what is no bundle is refused, wherever it was cut or changed") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::bundle_test

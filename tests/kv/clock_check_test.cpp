@@ -4,7 +4,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::clock_check_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -112,4 +112,4 @@ TEST_CASE("what others said long ago counts until somebody is heard again") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::clock_check_test

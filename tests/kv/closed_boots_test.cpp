@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::closed_boots_test {
 namespace {
 
 constexpr Boot boots = 6;
@@ -118,4 +118,4 @@ TEST_CASE("the log takes the proof of the largest ring", "[R14]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::closed_boots_test

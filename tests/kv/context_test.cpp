@@ -5,7 +5,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::context_test {
 namespace {
 
 constexpr std::uint64_t key_hash = 0x1122334455667788;
@@ -119,4 +119,4 @@ TEST_CASE("of more values than a token can name some are named, so that they can
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::context_test

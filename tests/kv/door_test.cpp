@@ -4,7 +4,7 @@
 
 #include <deque>
 
-namespace ouro::kv {
+namespace ouro::kv::door_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -63,4 +63,4 @@ TEST_CASE("a queue that runs empty now and then, or a single long request, turns
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::door_test

@@ -8,7 +8,7 @@
 #include <limits>
 #include <set>
 
-namespace ouro::kv {
+namespace ouro::kv::dot_set_test {
 namespace {
 
 std::vector<Interval> intervals_of(const DotSet& set) {
@@ -267,4 +267,4 @@ TEST_CASE("a dot is named by node, boot and counter in hex") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::dot_set_test

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::halving_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -276,4 +276,4 @@ TEST_CASE("loss of power at any moment leaves arcs that are cut or whole", "[hal
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::halving_test

@@ -4,7 +4,7 @@
 #include "kv/wire/wire_parts.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::hand_over_test {
 namespace {
 
 /// Host a has a write, and asks b to take its arc.
@@ -49,4 +49,4 @@ TEST_CASE("nobody takes an arc that it does not own by its own view") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hand_over_test

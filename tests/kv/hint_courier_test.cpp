@@ -7,7 +7,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::hint_courier_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -150,4 +150,4 @@ TEST_CASE("the more a node refuses the longer it is left alone, unless somebody 
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_courier_test

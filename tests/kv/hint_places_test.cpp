@@ -8,7 +8,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::hint_places_test {
 namespace {
 
 constexpr std::uint32_t arcs = 16;
@@ -53,4 +53,4 @@ TEST_CASE("of very many hints a part is read, and tells the rest") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_places_test

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::hint_reader_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -151,4 +151,4 @@ TEST_CASE("nobody waits for hints longer than he has patience") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_reader_test

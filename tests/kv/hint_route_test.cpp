@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace ouro::kv {
+namespace ouro::kv::hint_route_test {
 namespace {
 
 using Nodes = std::vector<NodeId>;
@@ -209,4 +209,4 @@ TEST_CASE("a node is not asked to keep for itself what was for it once") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_route_test

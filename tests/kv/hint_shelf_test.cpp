@@ -9,7 +9,7 @@
 #include <memory>
 #include <optional>
 
-namespace ouro::kv {
+namespace ouro::kv::hint_shelf_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -136,4 +136,4 @@ TEST_CASE("a hint that the disk did not take is not counted, whatever a round fo
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_shelf_test

@@ -4,7 +4,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::hint_taker_test {
 namespace {
 
 HintRow row_for(NodeId target, const SentFrame& sent) {
@@ -114,4 +114,4 @@ TEST_CASE("hints that a node says to have taken survive a loss of power") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_taker_test

@@ -7,7 +7,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::hint_test {
 namespace {
 
 Hint sample(const std::string& key = "k", ring::Token token = 77) {
@@ -109,4 +109,4 @@ TEST_CASE("a request to keep a hint and an operator's wish arrive as they were s
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::hint_test

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::home_many_test {
 namespace {
 
 using Results = std::vector<Result<Coordinated>>;
@@ -166,4 +166,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::home_many_test

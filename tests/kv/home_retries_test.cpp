@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ouro::kv {
+namespace ouro::kv::home_retries_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -119,4 +119,4 @@ TEST_CASE("however often writes are carried out again one of them is left, the s
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::home_retries_test

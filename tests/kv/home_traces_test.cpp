@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-namespace ouro::kv {
+namespace ouro::kv::home_traces_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -312,4 +312,4 @@ TEST_CASE("stamps go on behind those of the run before, though the wall clock wa
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::home_traces_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::local_reader_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -77,4 +77,4 @@ TEST_CASE("a write is not begun if the disk tells too late what it replaces") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::local_reader_test

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-namespace ouro::kv {
+namespace ouro::kv::merge_history_test {
 namespace {
 
 constexpr int key_count = 2;
@@ -179,4 +179,4 @@ TEST_CASE("no step ever brings back what a replica has seen die") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::merge_history_test

@@ -3,7 +3,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::merge_test {
 namespace {
 
 using Dots = std::vector<Dot>;
@@ -126,4 +126,4 @@ TEST_CASE("a frame carries everything its sender vouches for") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::merge_test

@@ -4,7 +4,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::merge_traces_test {
 namespace {
 
 using Dots = std::vector<Dot>;
@@ -170,4 +170,4 @@ TEST_CASE("a client's context covers what its value replaced, also where only th
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::merge_traces_test

@@ -7,7 +7,7 @@
 #include <initializer_list>
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::old_owners_test {
 namespace {
 
 using cluster::State;
@@ -128,4 +128,4 @@ TEST_CASE("where some of several would do it says how many") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::old_owners_test

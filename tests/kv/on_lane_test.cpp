@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::on_lane_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -79,4 +79,4 @@ TEST_CASE("a lane's line is as long as what waits in it, whoever has gone meanwh
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::on_lane_test

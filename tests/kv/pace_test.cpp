@@ -6,7 +6,7 @@
 #include <cmath>
 #include <optional>
 
-namespace ouro::kv {
+namespace ouro::kv::pace_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -194,4 +194,4 @@ TEST_CASE("scans that cannot wait for their turn leave no debt to other work") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::pace_test

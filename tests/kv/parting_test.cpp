@@ -2,7 +2,7 @@
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::parting_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -241,4 +241,4 @@ TEST_CASE("what is being removed while a bucket parts is removed with its share"
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::parting_test

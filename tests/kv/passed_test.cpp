@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::passed_test {
 namespace {
 
 const DotSet one{dot(n0, 1)}, two{dot(n0, 1), dot(n0, 2)}, other{dot(n1, 1), dot(n0, 1)};
@@ -103,4 +103,4 @@ TEST_CASE("a stream record with a gap is refused", "[passed]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::passed_test

@@ -3,7 +3,7 @@
 #include "sim/clock.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::peer_watch_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -105,4 +105,4 @@ TEST_CASE("second requests are few in the long run") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::peer_watch_test

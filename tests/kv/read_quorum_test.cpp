@@ -3,7 +3,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::read_quorum_test {
 namespace {
 
 using Dots = std::vector<Dot>;
@@ -347,4 +347,4 @@ TEST_CASE("a repair brings as much as a record takes, and calls the rest not dea
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::read_quorum_test

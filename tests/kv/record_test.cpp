@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::record_test {
 namespace {
 
 bool same(const Sibling& a, const Sibling& b) {
@@ -205,4 +205,4 @@ TEST_CASE("values whose time is over are dropped, others stay") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::record_test

@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::requests_seen_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -61,4 +61,4 @@ TEST_CASE("a new minute begins with a low bar, and the eleventh forgets the firs
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::requests_seen_test

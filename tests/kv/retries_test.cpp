@@ -7,7 +7,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::retries_test {
 namespace {
 
 Sibling named(Dot dot, std::string key, std::string value = "value") {
@@ -203,4 +203,4 @@ TEST_CASE("compactions keep receipts until all members were heard after their ti
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::retries_test

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace ouro::kv {
+namespace ouro::kv::shown_test {
 namespace {
 
 using cluster::Conflicts;
@@ -81,4 +81,4 @@ TEST_CASE("a write that a retry carried out twice is shown once, as its first") 
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::shown_test

@@ -4,7 +4,7 @@
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::stamp_test {
 namespace {
 
 constexpr std::uint64_t noon = 1'700'000'000'000'000;
@@ -111,4 +111,4 @@ TEST_CASE("every tick is greater than all stamps before it, however the wall jum
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::stamp_test

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::statistics_test {
 namespace {
 
 template <class Member>
@@ -43,4 +43,4 @@ TEST_CASE("a failure counts as what the client can do about it") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::statistics_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::storage_key_test {
 namespace {
 
 TEST_CASE("a data key gives back its parts") {
@@ -118,4 +118,4 @@ TEST_CASE("the end of a prefix comes after all that begins with it") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::storage_key_test

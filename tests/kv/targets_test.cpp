@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace ouro::kv {
+namespace ouro::kv::targets_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -108,4 +108,4 @@ TEST_CASE("where no primary is reachable a fallback must coordinate") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::targets_test

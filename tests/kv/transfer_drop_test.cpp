@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_drop_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -142,4 +142,4 @@ TEST_CASE("a run that is not registered mints nothing", "[transfer]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_drop_test

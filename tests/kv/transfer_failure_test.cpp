@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_failure_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -85,4 +85,4 @@ TEST_CASE("a source that had more to tell when the time was over has not failed"
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_failure_test

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_fence_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -138,4 +138,4 @@ TEST_CASE("sessions are bounded and end by themselves", "[transfer]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_fence_test

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_random_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -186,4 +186,4 @@ TEST_CASE("a large arc of small keys moves with little memory", "[transfer]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_random_test

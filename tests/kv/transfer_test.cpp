@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -487,4 +487,4 @@ TEST_CASE("a clock that is given up in the middle of a stream makes it begin ane
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_test

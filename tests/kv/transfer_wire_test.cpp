@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::transfer_wire_test {
 namespace {
 
 constexpr ArcId arc{7, 3, 256};
@@ -111,4 +111,4 @@ TEST_CASE("a chunk whose keys are out of order or whose records are short is ref
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::transfer_wire_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::turns_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -76,4 +76,4 @@ TEST_CASE("work larger than all the room goes alone") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::turns_test

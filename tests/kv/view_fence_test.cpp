@@ -3,7 +3,7 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::view_fence_test {
 namespace {
 
 TEST_CASE("a node may be written to where it is in a list, and mints once it is registered",
@@ -29,4 +29,4 @@ TEST_CASE("a node may be written to where it is in a list, and mints once it is 
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::view_fence_test

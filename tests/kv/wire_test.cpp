@@ -3,7 +3,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::wire_test {
 namespace {
 
 /// As it comes in: the attachment is one piece.
@@ -117,4 +117,4 @@ TEST_CASE("a failure keeps its code on the way, the newest ones too") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::wire_test

@@ -3,7 +3,7 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::write_quorum_test {
 namespace {
 
 constexpr NodeId f1{21}, f2{22};
@@ -177,4 +177,4 @@ TEST_CASE("a joint write is lost as soon as one of its quorums is") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::write_quorum_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::write_terms_test {
 namespace {
 
 cluster::BucketProperties bucket() { return {}; }
@@ -93,4 +93,4 @@ TEST_CASE("a value lives as long as the write says, else as its bucket does") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::write_terms_test

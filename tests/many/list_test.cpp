@@ -14,7 +14,7 @@
 #include <set>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::list_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -273,4 +273,4 @@ TEST_CASE("a list misses no key that stays, whatever happens meanwhile") {
   }
 }
 
-}  // namespace ouro::node
+}  // namespace ouro::node::list_test

@@ -15,7 +15,7 @@
 #include <set>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::watch_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -220,4 +220,4 @@ TEST_CASE("a watch goes on while arcs move and are doubled") {
   CHECK(watching.acknowledged() > 50);
 }
 
-}  // namespace ouro::node
+}  // namespace ouro::node::watch_test

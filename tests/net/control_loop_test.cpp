@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-namespace ouro::net {
+namespace ouro::net::control_loop_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -235,4 +235,4 @@ TEST_CASE("connections on their way to the control loop do not disturb an end", 
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::control_loop_test

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-namespace ouro::net {
+namespace ouro::net::farewell_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -131,4 +131,4 @@ TEST_CASE("a client that connects just before the server stops is served") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::farewell_test

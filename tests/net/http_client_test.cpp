@@ -10,6 +10,8 @@
 #include <string>
 #include <thread>
 
+namespace http_client_test {
+
 using namespace ouro;
 using namespace ouro::net;
 namespace asio = boost::asio;
@@ -123,3 +125,5 @@ TEST_CASE("a request that would break the protocol is not sent") {
   request.fields = {{"X", "a\r\nY: b"}};
   CHECK(fetch(request).error().code == ErrorCode::invalid_argument);
 }
+
+}  // namespace http_client_test

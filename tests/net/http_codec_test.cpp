@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+namespace http_codec_test {
+
 using namespace ouro;
 using namespace ouro::net;
 
@@ -330,3 +332,5 @@ TEST_CASE("a control character is found wherever it stands, and nothing else is 
   CHECK_FALSE(has_control("\t\t\t\t\t\t\t\tbehind tabs"));
   CHECK(has_control("\t\t\t\t\t\t\t\tbehind\ntabs"));
 }
+
+}  // namespace http_codec_test

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+namespace http_limits_test {
+
 using namespace ouro;
 using namespace ouro::net;
 using namespace ouro::net::http_test;
@@ -197,3 +199,5 @@ TEST_CASE("several servers share a port and one alone does not") {
   REQUIRE(!third);
   CHECK(third.error().code == ErrorCode::exists);
 }
+
+}  // namespace http_limits_test

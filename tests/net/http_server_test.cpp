@@ -3,6 +3,8 @@
 
 #include <string>
 
+namespace http_server_test {
+
 using namespace ouro;
 using namespace ouro::net;
 using namespace ouro::net::http_test;
@@ -192,3 +194,5 @@ TEST_CASE("HTTP/1.0 is answered and closed unless it asks to be kept") {
   CHECK(text.find("Connection: close\r\n") < text.find("/b"));
   CHECK(raw.closed());
 }
+
+}  // namespace http_server_test

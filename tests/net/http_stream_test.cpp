@@ -3,6 +3,8 @@
 
 #include <string>
 
+namespace http_stream_test {
+
 using namespace ouro;
 using namespace ouro::net;
 using namespace ouro::net::http_test;
@@ -150,3 +152,5 @@ TEST_CASE("a server that stops lets streams say goodbye") {
   CHECK(fixture.streams().shut == 1);
   CHECK(fixture.streams().gone == 0);
 }
+
+}  // namespace http_stream_test

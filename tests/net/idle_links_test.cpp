@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-namespace ouro::net {
+namespace ouro::net::idle_links_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -56,4 +56,4 @@ TEST_CASE("idle peers are pinged the less often, the more there are") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::idle_links_test

@@ -10,7 +10,7 @@
 #include <set>
 #include <thread>
 
-namespace ouro::net {
+namespace ouro::net::io_world_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -169,4 +169,4 @@ TEST_CASE("lanes of a world run beside its loops") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::io_world_test

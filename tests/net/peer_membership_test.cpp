@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-namespace ouro::net {
+namespace ouro::net::peer_membership_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -322,4 +322,4 @@ TEST_CASE("somebody else behind a peer's address shows in the state of its link"
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::peer_membership_test

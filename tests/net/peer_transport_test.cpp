@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-namespace ouro::net {
+namespace ouro::net::peer_transport_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -392,4 +392,4 @@ TEST_CASE("a port that another process listens on is refused") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::peer_transport_test

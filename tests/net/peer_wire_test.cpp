@@ -10,7 +10,7 @@
 #include <array>
 #include <optional>
 
-namespace ouro::net {
+namespace ouro::net::peer_wire_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -424,4 +424,4 @@ TEST_CASE("the time that a request waits to be begun is the asker's") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::peer_wire_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::net {
+namespace ouro::net::pending_calls_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -81,4 +81,4 @@ TEST_CASE("of lost calls it is known which were never written") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::pending_calls_test

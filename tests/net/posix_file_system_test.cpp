@@ -11,7 +11,7 @@
 #include <cerrno>
 #include <thread>
 
-namespace ouro::net {
+namespace ouro::net::posix_file_system_test {
 namespace {
 
 mode_t mode_of(const std::string& path) {
@@ -235,4 +235,4 @@ TEST_CASE("a file that is too large to be read whole is refused") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::posix_file_system_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::net {
+namespace ouro::net::process_resources_test {
 namespace {
 
 TEST_CASE("the system tells what this process uses and what its disk has left") {
@@ -22,4 +22,4 @@ TEST_CASE("of a directory that is not there the disk is not known") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::process_resources_test

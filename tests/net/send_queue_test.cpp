@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace ouro::net {
+namespace ouro::net::send_queue_test {
 namespace {
 
 Message message_of(std::string meta, std::vector<std::size_t> attachment_sizes) {
@@ -203,4 +203,4 @@ TEST_CASE("a flipped bit anywhere stops the reader") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::send_queue_test

@@ -11,7 +11,7 @@
 #include <memory>
 #include <vector>
 
-namespace ouro::net {
+namespace ouro::net::thread_lane_test {
 namespace {
 
 TEST_CASE("a lane runs jobs in the order posted, off the caller's thread") {
@@ -101,4 +101,4 @@ TEST_CASE("a lane's thread yields as its class says") {
 }
 
 }  // namespace
-}  // namespace ouro::net
+}  // namespace ouro::net::thread_lane_test

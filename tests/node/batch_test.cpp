@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace ouro::node {
+namespace ouro::node::batch_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -204,4 +204,4 @@ TEST_CASE("what is special about one write of a batch holds for it alone") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::batch_test

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::bucket_change_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -305,4 +305,4 @@ TEST_CASE("what a bucket held before it was truncated comes back from nobody") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::bucket_change_test

@@ -15,7 +15,7 @@
 #include <iostream>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::change_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -132,4 +132,4 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::change_sim_test

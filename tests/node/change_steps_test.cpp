@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::change_steps_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -232,4 +232,4 @@ TEST_CASE("a change ends well whatever happens to a node at any step of it") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::change_steps_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::change_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -493,4 +493,4 @@ TEST_CASE("while all nodes are restarted one by one, clients that ask twice are 
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::change_test

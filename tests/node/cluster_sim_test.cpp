@@ -10,7 +10,7 @@
 #include <cstdlib>
 #include <iostream>
 
-namespace ouro::node {
+namespace ouro::node::cluster_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -114,4 +114,4 @@ TEST_CASE("the same seed gives the same run") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::cluster_sim_test

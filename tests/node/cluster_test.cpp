@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::cluster_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -111,4 +111,4 @@ TEST_CASE("what was acknowledged is there after all nodes lost power at once") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::cluster_test

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::hint_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -318,4 +318,4 @@ TEST_CASE("what waits for one node is delivered though deliveries to all others 
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::hint_test

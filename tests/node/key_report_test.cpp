@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::key_report_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -152,4 +152,4 @@ TEST_CASE("a replica that stands still costs the report of a key no other copy")
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::key_report_test

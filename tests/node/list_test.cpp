@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::list_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -261,4 +261,4 @@ TEST_CASE("an expired key is not listed, and one that is written again is", "[li
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::list_test

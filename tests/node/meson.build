@@ -1,3 +1,9 @@
+# The simulated cluster and its workload, shared with the suites many and scenarios.
+sim_cluster = declare_dependency(
+  link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
+    dependencies: [node, sim, catch2], override_options: ['optimization=1']),
+  dependencies: [node, sim])
+
 suites += {'node': [
   files(
     'batch_test.cpp',
@@ -20,8 +26,6 @@ suites += {'node': [
     'repair_test.cpp',
     'scale_test.cpp',
     'scrub_test.cpp',
-    'sim_cluster.cpp',
     'trace_test.cpp',
-    'workload.cpp',
     'write_terms_test.cpp',
-  ), [node, sim, json]]}
+  ), [sim_cluster, json]]}

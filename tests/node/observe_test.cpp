@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::observe_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -273,4 +273,4 @@ TEST_CASE("the metrics of a node sum up its loops") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::observe_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::overload_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -98,4 +98,4 @@ TEST_CASE("some plans wait for their turn, and who comes later is refused") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::overload_test

@@ -2,7 +2,7 @@
 #include "node/readiness.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::node {
+namespace ouro::node::readiness_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -50,4 +50,4 @@ TEST_CASE("nobody is waited for where nobody asks, or not any more") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::readiness_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::recovery_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -235,4 +235,4 @@ TEST_CASE("what makes no sense for a survivor is refused") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::recovery_test

@@ -2,7 +2,7 @@
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::node {
+namespace ouro::node::registration_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -89,4 +89,4 @@ TEST_CASE("a build that the cluster has left behind ends and says why") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::registration_test

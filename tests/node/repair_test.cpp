@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace ouro::node {
+namespace ouro::node::repair_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -227,4 +227,4 @@ TEST_CASE("a write to a name that is about to be forgotten waits, and is there a
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::repair_test

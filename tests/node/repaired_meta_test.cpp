@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::repaired_meta_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -103,4 +103,4 @@ TEST_CASE("a node that is alone has promised nothing to anybody, and keeps its l
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::repaired_meta_test

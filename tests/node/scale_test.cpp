@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstdio>
 
-namespace ouro::node {
+namespace ouro::node::scale_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -35,4 +35,4 @@ TEST_CASE("idle nodes say no more to each other in a larger cluster") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::scale_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-namespace ouro::node {
+namespace ouro::node::scrub_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -130,4 +130,4 @@ TEST_CASE("a scrub that was switched off reads nothing", "[scrub]") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::scrub_test

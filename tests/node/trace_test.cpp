@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::trace_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -119,4 +119,4 @@ TEST_CASE("nobody hears of requests that nobody follows") {
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::trace_test

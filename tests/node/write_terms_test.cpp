@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::write_terms_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -467,4 +467,4 @@ TEST_CASE("what was asked to be on disk survives the power, what was not may be 
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::write_terms_test

@@ -1,7 +1,7 @@
 // Who may lead, and when: sections 3.4, 3.6.1, 4.2.3, 6.2, 9.6 of the dissertation.
 #include "tests/raft/cores.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::election_test {
 namespace {
 
 const Members three{{id(1), id(2), id(3)}, {}};
@@ -188,4 +188,4 @@ TEST_CASE("two leaders of one term stop the group here: a disk has forgotten") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::election_test

@@ -10,7 +10,7 @@
 #include <iostream>
 #include <string>
 
-namespace ouro::raft {
+namespace ouro::raft::exhaustive_test {
 namespace {
 
 /// The disk of one of three voters: its term and vote, and the terms of entries that leaders began
@@ -67,4 +67,4 @@ TEST_CASE("a group is safe when a voter has slept through what was committed", "
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::exhaustive_test

@@ -1,7 +1,7 @@
 // A member's disk has forgotten what the member promised: it must not promise otherwise.
 #include "tests/raft/cores.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::forgotten_test {
 namespace {
 
 constexpr std::uint64_t number = 99;
@@ -117,4 +117,4 @@ TEST_CASE("its vote is not taken away without a majority that remembers") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::forgotten_test

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace ouro::raft {
+namespace ouro::raft::format_test {
 namespace {
 
 SharedBytes bytes(std::string text) { return SharedBytes(std::move(text)); }
@@ -139,4 +139,4 @@ TEST_CASE("whatever bytes arrive, decoding ends and reads nothing beyond them") 
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::format_test

@@ -2,7 +2,7 @@
 #include "raft/format.hpp"
 #include "tests/raft/cores.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::garbage_test {
 namespace {
 
 Packet garbage(Random& random) {
@@ -53,4 +53,4 @@ TEST_CASE("no packet, however wrong, takes back a term, a vote or a commit") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::garbage_test

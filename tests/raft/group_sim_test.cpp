@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <set>
 
-namespace ouro::raft {
+namespace ouro::raft::group_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -163,4 +163,4 @@ TEST_CASE("a disk that dies at any change leaves a node that comes back with all
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::group_sim_test

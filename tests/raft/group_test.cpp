@@ -5,7 +5,7 @@
 #include "tests/raft/sim_groups.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::group_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -304,4 +304,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::group_test

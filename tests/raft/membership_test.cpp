@@ -4,7 +4,7 @@
 #include "raft/format.hpp"
 #include "raft/quorum.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::membership_test {
 namespace {
 
 using Nodes = std::vector<NodeId>;
@@ -226,4 +226,4 @@ TEST_CASE("who is to take over gets what it misses first") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::membership_test

@@ -10,7 +10,7 @@
 #include <iostream>
 #include <string>
 
-namespace ouro::raft {
+namespace ouro::raft::model_test {
 namespace {
 
 std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
@@ -80,4 +80,4 @@ TEST_CASE("whatever goes wrong, a group agrees on one log and recovers") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::model_test

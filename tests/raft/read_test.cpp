@@ -1,7 +1,7 @@
 // What may be read without a write: section 6.4 of the dissertation.
 #include "tests/raft/cores.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::read_test {
 namespace {
 
 const Members three{{id(1), id(2), id(3)}, {}};
@@ -111,4 +111,4 @@ TEST_CASE("too many reads are refused") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::read_test

@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-namespace ouro::raft {
+namespace ouro::raft::replication_test {
 namespace {
 
 const Members three{{id(1), id(2), id(3)}, {}};
@@ -365,4 +365,4 @@ TEST_CASE("proposals beyond the bound are refused while none is committed") {
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::replication_test

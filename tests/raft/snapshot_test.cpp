@@ -1,7 +1,7 @@
 // How the log is kept short and who is behind it catches up: section 5 of the dissertation.
 #include "tests/raft/cores.hpp"
 
-namespace ouro::raft {
+namespace ouro::raft::snapshot_test {
 namespace {
 
 const Members three{{id(1), id(2), id(3)}, {}};
@@ -135,4 +135,4 @@ TEST_CASE("a snapshot beyond the log replaces all of it, durably before it is an
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::snapshot_test

@@ -8,7 +8,7 @@
 
 #include <utility>
 
-namespace ouro::raft {
+namespace ouro::raft::storage_test {
 namespace {
 
 NodeId id(unsigned number) { return NodeId{number}; }
@@ -205,4 +205,4 @@ TEST_CASE("forced members are a new group with the same log, planned before it i
 }
 
 }  // namespace
-}  // namespace ouro::raft
+}  // namespace ouro::raft::storage_test

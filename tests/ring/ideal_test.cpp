@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::ring {
+namespace ouro::ring::ideal_test {
 namespace {
 
 // In whole replicas; the rounding to parts is far less than half of one.
@@ -46,4 +46,4 @@ TEST_CASE("fewer nodes than replicas hold everything") {
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::ideal_test

@@ -13,7 +13,7 @@
 #include <set>
 #include <vector>
 
-namespace ouro::ring {
+namespace ouro::ring::move_bound_test {
 namespace {
 
 constexpr std::uint32_t arcs = 4;
@@ -173,4 +173,4 @@ TEST_CASE("a node that changes its zone comes to lists that passed it by, whoeve
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::move_bound_test

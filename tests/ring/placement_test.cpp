@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-namespace ouro::ring {
+namespace ouro::ring::placement_test {
 namespace {
 
 std::vector<Member> equal_members(std::uint32_t count, std::uint32_t zones = 1) {
@@ -67,4 +67,4 @@ TEST_CASE("the order in which members are named does not matter") {
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::placement_test

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::ring {
+namespace ouro::ring::planner_random_test {
 namespace {
 
 // Ideal loads are rounded to parts of a replica.
@@ -128,4 +128,4 @@ TEST_CASE("rings of any size: nodes of any weight and zone come and go within al
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::planner_random_test

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-namespace ouro::ring {
+namespace ouro::ring::planner_test {
 namespace {
 
 std::vector<Member> equal_members(std::uint32_t count, std::uint32_t zones = 1) {
@@ -205,4 +205,4 @@ TEST_CASE("a request that makes no sense is refused with a reason") {
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::planner_test

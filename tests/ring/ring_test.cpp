@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ouro::ring {
+namespace ouro::ring::ring_test {
 namespace {
 
 constexpr NodeId ant{1}, bee{2}, cat{3}, dog{4};
@@ -60,4 +60,4 @@ TEST_CASE("a node knows its vnodes") {
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::ring_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::ring {
+namespace ouro::ring::token_test {
 namespace {
 
 TEST_CASE("bucket and key both decide the token, and are not confused") {
@@ -36,4 +36,4 @@ TEST_CASE("with a delimiter only the part before it places a key") {
 }
 
 }  // namespace
-}  // namespace ouro::ring
+}  // namespace ouro::ring::token_test

@@ -3,7 +3,7 @@
 #include "base/random.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro {
+namespace ouro::frame_test {
 namespace {
 
 std::string hex(std::string_view bytes) {
@@ -190,4 +190,4 @@ TEST_CASE("an error that cannot be understood leaves the outcome unknown") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::frame_test

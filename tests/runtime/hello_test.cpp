@@ -3,7 +3,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro {
+namespace ouro::hello_test {
 namespace {
 
 constexpr PeerIdentity own{7, NodeId{1}, 3};
@@ -74,4 +74,4 @@ TEST_CASE("a stranger's request is small and has no attachment") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::hello_test

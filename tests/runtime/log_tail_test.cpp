@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace ouro {
+namespace ouro::log_tail_test {
 namespace {
 
 TEST_CASE("the newest lines of a log can be had by their level") {
@@ -35,4 +35,4 @@ TEST_CASE("a log takes no more memory than it may") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::log_tail_test

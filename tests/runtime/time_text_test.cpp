@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace time_text_test {
+
 using namespace ouro;
 
 TEST_CASE("an HTTP date is the example of RFC 9110") {
@@ -28,3 +30,5 @@ TEST_CASE("an HTTP date is read back, and nothing else is taken for one") {
     CHECK_FALSE(parse_http_date(wrong).has_value());
   }
 }
+
+}  // namespace time_text_test

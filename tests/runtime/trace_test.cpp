@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+namespace trace_test {
+
 using namespace ouro;
 
 namespace {
@@ -117,3 +119,5 @@ TEST_CASE("of requests without a traceparent one in so many is followed") {
   bench.sink.one_in = 1;
   CHECK(followed() == 1000);
 }
+
+}  // namespace trace_test

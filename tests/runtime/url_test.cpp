@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace url_test {
+
 using namespace ouro;
 
 TEST_CASE("percent escapes are decoded once") {
@@ -64,3 +66,5 @@ TEST_CASE("a query with very many parts is an error") {
   CHECK(!parse_target(target));
   CHECK(parse_target(target.substr(0, target.size() - 2)));
 }
+
+}  // namespace url_test

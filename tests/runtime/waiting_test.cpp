@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-namespace ouro {
+namespace ouro::waiting_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -190,4 +190,4 @@ TEST_CASE("a task can run on another executor and bring its result back") {
 }
 
 }  // namespace
-}  // namespace ouro
+}  // namespace ouro::waiting_test

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::node {
+namespace ouro::node::conflicts_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -387,4 +387,4 @@ TEST_CASE("a retry finds a first attempt that only those have who stood in for r
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::conflicts_test

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-namespace ouro::node {
+namespace ouro::node::full_disk_test {
 namespace {
 
 using kv::FailureCode;
@@ -107,4 +107,4 @@ TEST_CASE("a replica whose disk cannot be read leaves a write to the next", "[S-
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::full_disk_test

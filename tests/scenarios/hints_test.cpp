@@ -7,7 +7,7 @@
 #include <memory>
 #include <optional>
 
-namespace ouro::node {
+namespace ouro::node::hints_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -167,4 +167,4 @@ TEST_CASE("a node that gets back what four others kept for it holds up no client
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::hints_test

@@ -4,7 +4,7 @@
 // replica that lost a key named new writes like old ones, and others took them for old.
 #include "tests/scenarios/stage.hpp"
 
-namespace ouro::node {
+namespace ouro::node::lost_copies_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -218,4 +218,4 @@ TEST_CASE("two replicas that lose keys at once get them back, also what the othe
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::lost_copies_test

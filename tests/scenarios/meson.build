@@ -1,8 +1,6 @@
 # The scenarios of docs/scenarios.md, each played on many seeds.
 suites += {'scenarios': [
   files(
-    '../node/sim_cluster.cpp',
-    '../node/workload.cpp',
     'conflicts_test.cpp',
     'full_disk_test.cpp',
     'hints_test.cpp',
@@ -11,4 +9,4 @@ suites += {'scenarios': [
     'repair_test.cpp',
     'silent_nodes_test.cpp',
     'stage.cpp',
-  ), [node, sim]]}
+  ), [sim_cluster]]}

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ouro::node {
+namespace ouro::node::quorums_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -322,4 +322,4 @@ TEST_CASE("where all replicas are slow reads ask no more of them than they must"
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::quorums_test

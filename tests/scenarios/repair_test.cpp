@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-namespace ouro::node {
+namespace ouro::node::repair_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -178,4 +178,4 @@ TEST_CASE("a node that joins waits for the only replica that has a write", "[S-3
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::repair_test

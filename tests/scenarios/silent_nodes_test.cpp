@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ouro::node {
+namespace ouro::node::silent_nodes_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -229,4 +229,4 @@ TEST_CASE("a first attempt stays gone that comes a month after its retry was del
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::silent_nodes_test

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::sim {
+namespace ouro::sim::cluster_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -193,4 +193,4 @@ TEST_CASE("loops of one world have clocks that agree and randomness that differs
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::cluster_test

@@ -2,7 +2,7 @@
 #include "tests/support/file_system_contract.hpp"
 #include "sim/file_system.hpp"
 
-namespace ouro::sim {
+namespace ouro::sim::file_system_contract_test {
 namespace {
 
 TEST_CASE("the simulated disk keeps the contract of FileSystem") {
@@ -12,4 +12,4 @@ TEST_CASE("the simulated disk keeps the contract of FileSystem") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::file_system_contract_test

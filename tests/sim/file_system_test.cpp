@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::sim {
+namespace ouro::sim::file_system_test {
 namespace {
 
 constexpr CrashPolicy harshest{UnsyncedBytes::lost, UnsyncedNames::lost, 0};
@@ -315,4 +315,4 @@ TEST_CASE("a directory lists its names in order") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::file_system_test

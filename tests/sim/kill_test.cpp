@@ -12,7 +12,7 @@
 #include <memory>
 #include <string>
 
-namespace ouro::sim {
+namespace ouro::sim::kill_test {
 namespace {
 
 struct Frame {
@@ -104,4 +104,4 @@ TEST_CASE("nothing starts in a life that has ended") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::kill_test

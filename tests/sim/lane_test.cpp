@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-namespace ouro::sim {
+namespace ouro::sim::lane_test {
 namespace {
 
 std::unique_ptr<SimLane> make_lane(Scheduler& scheduler, Life life, std::uint64_t seed = 1) {
@@ -82,4 +82,4 @@ TEST_CASE("a queue lane runs what it is told and nothing else") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::lane_test

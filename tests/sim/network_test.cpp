@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::sim {
+namespace ouro::sim::network_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -301,4 +301,4 @@ TEST_CASE("a peer that is removed is not called any more") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::network_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::sim {
+namespace ouro::sim::peers_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -237,4 +237,4 @@ TEST_CASE("strangers are few and do not stay") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::peers_test

@@ -11,7 +11,7 @@
 #include <set>
 #include <string>
 
-namespace ouro::sim {
+namespace ouro::sim::scheduler_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -119,4 +119,4 @@ TEST_CASE("clocks of different origin wait equally long") {
 }
 
 }  // namespace
-}  // namespace ouro::sim
+}  // namespace ouro::sim::scheduler_test

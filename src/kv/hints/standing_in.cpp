@@ -27,7 +27,7 @@ struct Answer {
 };
 using Answers = Inbox<Answer>;
 
-Task<void> ask(Collaborators with, NodeId node, FetchOrder order, Instant deadline,
+Task<void> ask(HintCollaborators with, NodeId node, FetchOrder order, Instant deadline,
                std::shared_ptr<Answers> answers) {
   Message message = encode(order);
   const auto reply =
@@ -42,7 +42,7 @@ Task<void> ask(Collaborators with, NodeId node, FetchOrder order, Instant deadli
 
 }  // namespace
 
-Task<LocalObject> held_elsewhere(Collaborators with, const Placed& placed, Instant deadline) {
+Task<LocalObject> held_elsewhere(HintCollaborators with, const Placed& placed, Instant deadline) {
   const Instant until = std::min(deadline, with.loop.clock().now() + patience);
   const auto answers = std::make_shared<Answers>(with.loop.clock());
   std::vector<ReadReplica> asked{{with.self, true, true}};

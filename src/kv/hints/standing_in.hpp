@@ -1,8 +1,8 @@
 // Over what does a node coordinate a write of a key of which it is no replica?
 #pragma once
 
+#include "kv/hints/hint_collaborators.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/storage/local_reader.hpp"
 
 namespace ouro::kv {
@@ -10,6 +10,6 @@ namespace ouro::kv {
 /// What can be reached of the key, merged (R11): copies of replicas, and what this node and others
 /// keep for them. A write over it replaces what a client may have read there; what is left out for
 /// being late stays as a sibling.
-Task<LocalObject> held_elsewhere(Collaborators with, const Placed& placed, Instant deadline);
+Task<LocalObject> held_elsewhere(HintCollaborators with, const Placed& placed, Instant deadline);
 
 }  // namespace ouro::kv

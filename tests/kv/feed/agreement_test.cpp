@@ -3,6 +3,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace agreement_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -56,3 +58,5 @@ TEST_CASE("one replica's log is enough to name a change that all have") {
   CHECK(lost.told.empty());
   CHECK(lost.lost == DotSet{first});
 }
+
+}  // namespace agreement_test

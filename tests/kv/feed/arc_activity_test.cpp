@@ -4,6 +4,8 @@
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 
+namespace arc_activity_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -50,3 +52,5 @@ TEST_CASE("every write changes the hash of its arc") {
     before = hashes->front().hash;
   }
 }
+
+}  // namespace arc_activity_test

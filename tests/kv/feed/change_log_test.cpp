@@ -5,6 +5,8 @@
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 
+namespace change_log_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -125,3 +127,5 @@ TEST_CASE("a log that is being cut in two is not taken for trimmed") {
   REQUIRE(t.a().run(t.a().home().finish_halving(t.a().lane())));
   CHECK(news_of(t.a(), order).keys.size() == 5);
 }
+
+}  // namespace change_log_test

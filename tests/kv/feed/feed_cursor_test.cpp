@@ -3,6 +3,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace feed_cursor_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -68,3 +70,5 @@ TEST_CASE("a cursor of another watch, or a damaged one, is refused") {
     CHECK_FALSE(decode_cursor(changed, "users", "a").has_value());
   }
 }
+
+}  // namespace feed_cursor_test

@@ -3,6 +3,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace feed_messages_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -65,3 +67,5 @@ TEST_CASE("what was cut off is no answer") {
     CHECK_FALSE(decode_news(cut).has_value());
   }
 }
+
+}  // namespace feed_messages_test

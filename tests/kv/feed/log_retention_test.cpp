@@ -4,6 +4,8 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
 
+namespace log_retention_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -47,3 +49,5 @@ TEST_CASE("arcs are remembered apart") {
   CHECK(retention.free(arc, {first}, view, start).empty());
   CHECK(retention.free({2, 3, 4}, {first}, view, start + 10min).empty());
 }
+
+}  // namespace log_retention_test

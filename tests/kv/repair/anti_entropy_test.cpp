@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace ouro::kv {
+namespace ouro::kv::anti_entropy_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -393,4 +393,4 @@ TEST_CASE("a node that has not handed over an arc yet holds up the closing of ru
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::anti_entropy_test

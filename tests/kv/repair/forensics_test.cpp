@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::forensics_test {
 namespace {
 
 /// Of a node that has these values and has seen no other writes than those in `seen`.
@@ -110,4 +110,4 @@ TEST_CASE("nobody is said to have no value who was not heard") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::forensics_test

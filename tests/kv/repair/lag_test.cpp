@@ -5,7 +5,7 @@
 #include <array>
 #include <chrono>
 
-namespace ouro::kv {
+namespace ouro::kv::lag_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -77,4 +77,4 @@ TEST_CASE("what is not shared any more says nothing") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::lag_test

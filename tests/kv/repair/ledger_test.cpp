@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-namespace ouro::kv {
+namespace ouro::kv::ledger_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -118,4 +118,4 @@ TEST_CASE("only what all owners are known to have may leave the dot log") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::ledger_test

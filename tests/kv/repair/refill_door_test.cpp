@@ -5,7 +5,7 @@
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::refill_door_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -35,4 +35,4 @@ TEST_CASE("a repaired node that is asked for differences offers all that it has 
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::refill_door_test

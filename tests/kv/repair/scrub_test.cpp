@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::scrub_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -269,4 +269,4 @@ TEST_CASE("while an owner is away the canary proves it of those that are there",
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::scrub_test

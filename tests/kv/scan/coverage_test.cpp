@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace coverage_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -37,3 +39,5 @@ TEST_CASE("who failed is not asked again, and too few replicas are none") {
   CHECK(coverage.choose(Nodes{a, b, c}, 2, everybody).empty());
   CHECK(coverage.choose(Nodes{a, b, c}, 1, everybody) == Nodes{b});
 }
+
+}  // namespace coverage_test

@@ -2,6 +2,8 @@
 
 #include "tests/support/catch.hpp"
 
+namespace list_cursor_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -58,3 +60,5 @@ TEST_CASE("a cursor that was cut or changed is refused") {
     CHECK_FALSE(decode_cursor(changed, users()).has_value());
   }
 }
+
+}  // namespace list_cursor_test

@@ -4,6 +4,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace list_items_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 using cluster::Conflicts;
@@ -53,3 +55,5 @@ TEST_CASE("a large bucket is recognised after a few arcs") {
   CHECK_FALSE(too_many_to_sort(1000, 7, 256));
   CHECK_FALSE(too_many_to_sort(100, 8, 256));
 }
+
+}  // namespace list_items_test

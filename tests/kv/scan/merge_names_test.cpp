@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::merge_names_test {
 namespace {
 
 NamedKey full(std::string name, std::uint64_t digest, ring::Arc arc = 0) {
@@ -117,4 +117,4 @@ TEST_CASE("a node that does not know the request is told from one that failed", 
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::merge_names_test

@@ -3,6 +3,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace merge_pages_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -91,3 +93,5 @@ TEST_CASE("the value's bytes come from whoever sent them") {
   const MergedArc merged = merge_pages({page({first}, {key("a", {first})}), bearer}, false);
   CHECK(merged.keys[0].live[0].value.view() == "bytes");
 }
+
+}  // namespace merge_pages_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro::kv::name_scan_test {
 namespace {
 
 void index_all(TransferHost& host) {
@@ -198,4 +198,4 @@ TEST_CASE("compactions let a name go with its key", "[names]") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::name_scan_test

@@ -7,6 +7,8 @@
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 
+namespace page_scan_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -144,3 +146,5 @@ TEST_CASE("of named keys those are told that there are") {
   CHECK(keys_of(page->arcs.at(0)) == std::vector{key_of(2), key_of(4)});
   CHECK(page->arcs[0].seen == t.a().clock());
 }
+
+}  // namespace page_scan_test

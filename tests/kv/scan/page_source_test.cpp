@@ -3,7 +3,7 @@
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/fixed_metadata.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::page_source_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -59,4 +59,4 @@ TEST_CASE("a list waits for the disk no longer than its client does") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::page_source_test

@@ -3,6 +3,8 @@
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
+namespace page_wire_test {
+
 using namespace ouro;
 using namespace ouro::kv;
 
@@ -110,3 +112,5 @@ TEST_CASE("an error arrives in place of a page, and damage is no page") {
     CHECK_FALSE(decode_page(cut).has_value());
   }
 }
+
+}  // namespace page_wire_test

@@ -2,7 +2,7 @@
 
 #include "tests/support/catch.hpp"
 
-namespace ouro::kv {
+namespace ouro::kv::silent_arcs_test {
 namespace {
 
 constexpr NodeId n1{1}, n2{2}, n3{3};
@@ -33,4 +33,4 @@ TEST_CASE("a list that cannot be read names the arcs, and who is silent") {
 }
 
 }  // namespace
-}  // namespace ouro::kv
+}  // namespace ouro::kv::silent_arcs_test

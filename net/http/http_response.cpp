@@ -86,14 +86,16 @@ void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext
   text_.append("HTTP/1.1 ");
   append_number(text_, response.status);
   text_.append(" ").append(reason(response.status)).append("\r\n");
+  bool dated = false;
   for (const auto& [name, value] : response.fields) {
+    dated = dated || name == "Date";
     append_clean(text_, name);
     text_.append(": ");
     append_clean(text_, value);
     text_.append("\r\n");
   }
   text_.append(response.fixed_fields);
-  text_.append("Date: ").append(context.date).append("\r\n");
+  if (!dated) text_.append("Date: ").append(context.date).append("\r\n");
   if (context.close)
     text_.append("Connection: close\r\n");
   else if (context.version_1_0)

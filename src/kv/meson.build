@@ -142,6 +142,9 @@ kv_sources = files(
   'coordinator/write_path.cpp',
   'model/write_quorum.cpp',
   'coordinator/write_terms.cpp',
+  'model/clock_survey.cpp',
+  'model/cluster_clock.cpp',
+  'model/time_estimate.cpp',
 )
 
 kv = declare_dependency(

@@ -73,7 +73,7 @@ struct FoundValue {
   SharedBytes value;
   std::string content_type;
   std::string etag;       ///< Names this version of the value for ever: 16 or more hex digits.
-  WallTime modified = 0;  ///< The wall clock of the writing coordinator, microseconds.
+  WallTime modified = 0;  ///< When it was written, by the cluster's time, in microseconds.
   WallTime expires = 0;   ///< 0: never.
   std::string meta{};     ///< As Put::meta.
 };
@@ -86,6 +86,7 @@ struct Found {
   unsigned replicas = 0;           ///< Replicas the key has.
   Epoch epoch = 0;
   unsigned primaries = 0;  ///< How many of those that answered are primaries; others stand in.
+  WallTime as_of = 0;      ///< The cluster's time at which the values were read; 0: unknown.
 };
 
 /// The answer to a write that had its quorum.

@@ -190,7 +190,7 @@ Task<Message> Store::answer_apply(Message request, Instant deadline) {
                       deadline};
   const Status applied = co_await with_.homes.apply(std::move(told), on_disk(order->durability));
   if (!applied) span.fail();
-  co_return encode_apply_reply(applied, epoch, with_.loop.clock().wall());
+  co_return encode_apply_reply(applied, epoch, with_.clocks.local_wall());
 }
 
 Task<Message> Store::answer_fetch(Message request, Instant deadline) {

@@ -146,7 +146,7 @@ Task<Message> Store::answer_applies(std::vector<Message> requests, Instant deadl
     const std::optional<Applied> applied = co_await ended->next(deadline);
     if (!applied) break;
     const Epoch epoch = with_.metadata.view()->epoch();
-    const WallTime now = with_.loop.clock().wall();
+    const WallTime now = with_.clocks.local_wall();
     const Message taken = encode_apply_reply(Status(), epoch, now);
     for (std::size_t k = 0; k < applied->places.size(); ++k) {
       const Status& status = applied->statuses[k];

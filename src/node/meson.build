@@ -11,5 +11,7 @@ node = declare_dependency(
     'scrub.cpp',
     'shard.cpp',
     'storage.cpp',
+    'clock_log.cpp',
+    'clock_monitor.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -12,6 +12,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/readiness.hpp"
@@ -233,6 +234,7 @@ class Node::Impl {
   }
 
   Status build_shards(kv::HomeMap map) {
+    time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -247,6 +249,7 @@ class Node::Impl {
                              readiness_,
                              config_.transfer_bytes_per_second,
                              *storage_.horizon,
+                             *time_,
                              hint_arrivals_,
                              config_.hints,
                              repair_limits(),
@@ -255,7 +258,7 @@ class Node::Impl {
                              config_.spans,
                              config_.slow_request};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
-      shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
+      shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
       const Status loaded = shard->home.load();
       if (loaded) continue;
@@ -394,6 +397,7 @@ class Node::Impl {
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
+  std::optional<ClockMonitor> time_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop

@@ -5,6 +5,7 @@
 #include "api/monitoring/documents/requests_json.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "node/clock_monitor.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>
@@ -26,13 +27,6 @@ kv::Pace::Limits pace_limits(std::size_t bytes_per_second) {
   kv::Pace::Limits limits;
   if (bytes_per_second != 0) limits.most = bytes_per_second;
   return limits;
-}
-
-/// Nobody has copies of what this node has, so nobody tells it what time it is.
-bool has_all_alone(const cluster::View& view) {
-  return std::ranges::all_of(view.families(), [&view](unsigned family) {
-    return view.replicas(0, family).writes.size() == 1;
-  });
 }
 
 void tell_finding(const std::string& finding) {
@@ -63,13 +57,12 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       receiver(
           {parts.db, home, parts.transfer_lane, on.clock(), on.peers(), parts.metadata, governor}),
       repair({parts.db, home, receiver, parts.transfer_lane, on, parts.metadata, parts.self.node,
-              &parts.administration, parts.repair, &statistics, &parts.hint_arrivals, &clocks}),
+              &parts.administration, parts.repair, &statistics, &parts.hint_arrivals}),
       scrub({parts.db, home, parts.transfer_lane, on, parts.metadata, governor, parts.self.node,
              tell_finding, parts.scrub}),
       nursery(on.executor(), on.clock()),
-      documents({on, parts.metadata, parts.self.node, nursery}),
+      documents({parts.time.local_loop(at), parts.metadata, parts.self.node, nursery}),
       watch(on.clock(), &parts.liveness),
-      clocks(on.clock()),
       door(statistics.refusals[kv::Refusal::slow]),
       parts_(parts),
       beat_timer_(on.clock().make_timer()),
@@ -124,9 +117,19 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   hints = std::make_unique<kv::HintDesk>(kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader,
                                                              *hint_taker, parts_.metadata, loop,
                                                              nursery, parts_.self.node});
-  const kv::Collaborators core{
-      parts_.self.node, parts_.metadata, loop,     parts_.reader, *homes, nursery, statistics,
-      hot_keys,         slow_requests,   governor, watch,         hedges, clocks};
+  const kv::Collaborators core{parts_.self.node,
+                               parts_.metadata,
+                               loop,
+                               parts_.reader,
+                               *homes,
+                               nursery,
+                               statistics,
+                               hot_keys,
+                               slow_requests,
+                               governor,
+                               watch,
+                               hedges,
+                               parts_.time.clock(index)};
   const kv::RepairCollaborators with{{core, *hints}, *repair_homes};
   store = std::make_unique<kv::Store>(with, *transfer_homes, tracer);
   const std::uint64_t run = (std::uint64_t{parts_.self.boot} + 1) * parts_.map.loops + index;
@@ -213,6 +216,7 @@ Task<void> Shard::serve_repaired() {
 
 Task<void> Shard::start() {
   loop.peers().serve(*dispatcher);
+  if (index == 0) parts_.time.start();
   nursery.spawn(beat());
   nursery.spawn(settle_regularly());
   nursery.spawn(watch_queue());
@@ -262,10 +266,6 @@ Task<void> Shard::beat() {
     if (closing_) break;
     const Instant now = loop.clock().now();
     statistics.loop_lag.record(now - due);
-    // The horizon never moves back, so a clock that nobody has looked at yet is not taken for
-    // right.
-    if (has_all_alone(*parts_.metadata.view()) || !clocks.heard_none())
-      parts_.horizon.advance(clocks.time_to_drop());
     source.expire();
     store->load().turn(now);
     if (now < next_minute) continue;
@@ -311,6 +311,7 @@ Task<void> Shard::close() {
   co_await scrub.close();
   co_await repair.close();
   co_await nursery.close();
+  if (index == 0) co_await parts_.time.close();
 }
 
 }  // namespace ouro::node

@@ -48,6 +48,8 @@
 
 namespace ouro::node {
 
+class ClockMonitor;
+
 /// Built on the control loop before anything reaches it; after that each is touched on its own loop
 /// only. Borrows what it is given.
 class Shard {
@@ -68,6 +70,7 @@ class Shard {
     Readiness& readiness;
     std::size_t transfer_bytes_per_second = 0;
     kv::ExpiryHorizon& horizon;
+    ClockMonitor& time;  ///< Gives the shards their loops. The first one starts and closes it.
     kv::HintArrivals& hint_arrivals;
     kv::HintLimits hint_limits = {};
     kv::RepairLimits repair = {};
@@ -128,7 +131,6 @@ class Shard {
   api::NodeDocuments documents;
   kv::PeerWatch watch;
   kv::HedgeBudget hedges;
-  kv::ClockCheck clocks;
   kv::Door door;
   std::unique_ptr<kv::Store> store;
   std::unique_ptr<kv::ManyKeys> many;

@@ -36,6 +36,13 @@ TEST_CASE("a client hears that it has the value by tag or by date") {
   CHECK(judged(&KvFields::if_modified_since, before) == Precondition::serve);
 }
 
+TEST_CASE("a date in the future does not hide a change") {
+  KvFields fields;
+  fields.if_modified_since = "Mon, 07 Nov 1994 08:49:37 GMT";
+  CHECK(judge(fields, "ab", modified, modified) == Precondition::serve);
+  CHECK(judge(fields, "ab", modified, 2 * modified) == Precondition::not_modified);
+}
+
 TEST_CASE("a client that wants one version only is not given another") {
   CHECK(judged(&KvFields::if_match, "\"ab\"") == Precondition::serve);
   CHECK(judged(&KvFields::if_match, "\"cd\"") == Precondition::failed);

@@ -39,6 +39,14 @@ kv::Written written_of(bool existed) { return {existed, 1, "context", "fedcba98"
 
 }  // namespace
 
+TEST_CASE("Last-Modified is never later than Date") {
+  kv::Found found = found_of({value_of("bytes")});
+  found.as_of = found.values[0].modified - 60'000'000;
+  const HttpResponse response = found_response(found, {}, asked_get);
+  CHECK(field(response, "Date") == "Sun, 06 Nov 1994 08:48:37 GMT");
+  CHECK(field(response, "Last-Modified") == field(response, "Date"));
+}
+
 TEST_CASE("one value is served as it was stored") {
   const HttpResponse response = found_response(found_of({value_of("bytes")}), {}, asked_get);
   CHECK(response.status == 200);

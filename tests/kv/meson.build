@@ -73,6 +73,6 @@ suites += {'kv': [
     'home_many_test.cpp',
     'home_retries_test.cpp',
     'home_traces_test.cpp',
-    'clock_check_test.cpp',
+    'clock_survey_test.cpp',
     'write_quorum_test.cpp',
   ), [kv, sim]]}

@@ -15,7 +15,7 @@ bool same(const Sibling& a, const Sibling& b) {
   return a.dot == b.dot && a.stamp == b.stamp && a.content_type == b.content_type &&
          a.value.view() == b.value.view() && a.expires == b.expires && a.meta == b.meta &&
          a.idempotency_key == b.idempotency_key && a.receipts == b.receipts &&
-         a.removed == b.removed;
+         a.removed == b.removed && a.stamp_lead == b.stamp_lead;
 }
 
 bool same(const Object& a, const Object& b) {
@@ -43,6 +43,21 @@ TEST_CASE("a record holds every field of an object") {
   const Result<Object> read = decode_record(joined(encode_record(object)));
   REQUIRE(read);
   CHECK(same(*read, object));
+}
+
+TEST_CASE("only a record in which a stamp leads its date has version 3") {
+  Object object = sample();
+  CHECK(joined(encode_record(object)).view().front() == 2);
+  object.live[0].stamp_lead = 86'400'000'000;
+  object.live[1].expires = 1;
+  object.rest = {};
+  const SharedBytes record = joined(encode_record(object));
+  CHECK(record.view().front() == 3);
+  const Result<Object> read = decode_record(record);
+  REQUIRE(read);
+  CHECK(same(*read, object));
+  CHECK(date_of(read->live[0]) == 1'699'913'600'000'000);
+  CHECK(last_expiry(record.view()) == object.live[0].expires);
 }
 
 TEST_CASE("an object of nothing but dead dots has a record") {
@@ -121,7 +136,7 @@ TEST_CASE("every truncation and every addition is noticed") {
 
 TEST_CASE("a record of another version is refused by name") {
   std::string bytes(joined(encode_record(sample())).view());
-  bytes[0] = GENERATE('\x01', '\x03');
+  bytes[0] = GENERATE('\x01', '\x04');
   const Result<Object> read = decode_record(SharedBytes(std::move(bytes)));
   REQUIRE_FALSE(read);
   CHECK(read.error().code == ErrorCode::unsupported);

@@ -189,6 +189,17 @@ TEST_CASE("a reader who meets a value and its remains is shown nothing") {
   CHECK(shown(read.answer().live, cluster::Conflicts::siblings, 0).empty());
 }
 
+TEST_CASE("the horizon goes back with the steady time") {
+  ExpiryHorizon horizon;
+  horizon.advance(1000 * remains_time);
+  CHECK(horizon.reached(2 * remains_time));
+  horizon.advance(remains_time);
+  CHECK_FALSE(horizon.reached(2 * remains_time));
+  CHECK(horizon.reached(1));
+  horizon.advance(0);
+  CHECK_FALSE(horizon.reached(1));
+}
+
 TEST_CASE("compactions keep receipts until all members were heard after their time") {
   for (const Object& object : {short_lived(), ended()}) {
     std::string record;

@@ -41,6 +41,7 @@ Run simulate(std::uint64_t seed) {
 
   SimCluster cluster(seed, options);
   Workload workload(cluster, shape.next());
+  workload.add_timed_operations();
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   workload.run(3, 15s);

@@ -5,6 +5,7 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "tests/node/timed_operations.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -49,6 +50,13 @@ std::string joined(const std::set<std::string>& ids) {
 
 Workload::Workload(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
 
+Workload::~Workload() = default;
+
+TimedOperations& Workload::add_timed_operations() {
+  timed_ = std::make_unique<TimedOperations>(cluster_, random_.next());
+  return *timed_;
+}
+
 void Workload::run(unsigned clients, Duration time) {
   clients_ = clients;
   const Instant end = cluster_.clock().now() + time;
@@ -66,7 +74,7 @@ Task<void> Workload::client(unsigned id, Instant end) {
   Clock& clock = cluster_.clock();
   while (clock.now() < end) {
     const std::string name = std::to_string(id) + "-" + std::to_string(operations_++);
-    switch (random_.below(4)) {
+    switch (random_.below(timed_ ? 8 : 4)) {
       case 0:
         co_await write_once(name);
         break;
@@ -76,8 +84,11 @@ Task<void> Workload::client(unsigned id, Instant end) {
       case 2:
         co_await add_to_set(name);
         break;
-      default:
+      case 3:
         co_await overwrite(name);
+        break;
+      default:
+        if (co_await timed_->step(name)) ++acknowledged_;
         break;
     }
     co_await sleep_until(clock, clock.now() + Duration(random_.below(400'000'000)));
@@ -197,6 +208,7 @@ std::vector<std::string> Workload::verify() {
                  });
   if (!cluster_.scheduler().run_until([&] { return *ended; }, 10min))
     wrong_.push_back("the cluster did not answer for ten minutes after it was healed");
+  if (timed_) wrong_.insert(wrong_.end(), timed_->wrong().begin(), timed_->wrong().end());
   return wrong_;
 }
 
@@ -229,6 +241,7 @@ std::vector<std::string> Workload::verify_disks() {
 
 Task<void> Workload::verify_all() {
   for (const auto& [key, values] : written_) co_await verify_key(key);
+  if (timed_) co_await timed_->verify();
 }
 
 Task<void> Workload::verify_key(std::string key) {

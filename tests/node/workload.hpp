@@ -4,12 +4,15 @@
 #include "tests/node/sim_cluster.hpp"
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 namespace ouro::node {
+
+class TimedOperations;
 
 /// Clients that write to four kinds of keys, through random nodes, and remember what they were
 /// told:
@@ -25,6 +28,11 @@ namespace ouro::node {
 class Workload {
  public:
   Workload(SimCluster& cluster, std::uint64_t seed);
+  ~Workload();
+
+  /// From now on clients also write values with TTLs and retry idempotent writes, and verify()
+  /// judges those against true time. Call it before any clock is wrong.
+  TimedOperations& add_timed_operations();
 
   /// Clients work for `time`; ends when all have ended.
   void run(unsigned clients, Duration time);
@@ -74,6 +82,7 @@ class Workload {
 
   SimCluster& cluster_;
   SeededRandom random_;
+  std::unique_ptr<TimedOperations> timed_;
   unsigned clients_ = 0;
   std::size_t operations_ = 0;
   std::size_t acknowledged_ = 0;

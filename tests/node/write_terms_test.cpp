@@ -105,11 +105,12 @@ TEST_CASE("metadata, type and time of expiry come back with a value") {
 TEST_CASE("a value expires at once on all replicas and never lives again") {
   Cluster three([](auto& bucket) { bucket.ttl_seconds = 60; });
   REQUIRE(three.put(n1, "v").has_value());
-  // Clocks differ by less than stamps may.
+  // All go by the clock in the middle.
   three.world.machine(n2).wall().jump(30s);
   three.world.machine(n3).wall().jump(-30s);
   three.world.scheduler().run_for(31s);
-  CHECK(three.values(n2).empty());
+  CHECK(three.values(n2) == Values{"v"});
+  three.world.scheduler().run_for(30s);
   for (int i = 0; i < 40; ++i) {
     for (const NodeId node : {n1, n2, n3}) REQUIRE(three.values(node).empty());
     three.world.scheduler().run_for(1s);
@@ -190,15 +191,30 @@ TEST_CASE("a node whose clock was ahead leaves what goes by time to others until
   Cluster three([](auto& bucket) { bucket.conflicts = cluster::Conflicts::lww; });
   kv::Put other = three.write("v");
   other.name.bucket = "with-siblings";
+  // Only a node that hears nobody stamps by a wrong clock.
+  three.world.network().isolate(n1);
+  three.world.scheduler().run_for(5s);
   three.world.machine(n1).wall().jump(24h);
-  const WallTime now = three.world.machine(n2).wall().now();
-  REQUIRE(stamped_ahead(three, n1, other, now) > 0);
+  kv::Put isolated = other;
+  isolated.w = 1;
+  REQUIRE(three.put(n1, isolated).has_value());
   three.world.machine(n1).wall().jump(-24h);
-  REQUIRE(stamped_ahead(three, n1, other, now) > 0);  // and it hears that its clock is right again
-  CHECK(stamped_ahead(three, n1, three.write("v"), now) == 0);
+  three.heal();
+  const auto coordinated_by_n1 = [&three](kv::Put put) {
+    std::size_t count = 0;
+    for (int i = 0; i < 12; ++i) {
+      put.name.key = "key" + std::to_string(i);  // each node is the first replica of some
+      const auto written = three.put(n1, put);
+      REQUIRE(written.has_value());
+      count += written->etag.starts_with("00000001");
+    }
+    return count;
+  };
+  REQUIRE(coordinated_by_n1(other) > 0);
+  CHECK(coordinated_by_n1(three.write("v")) == 0);
   other.name.bucket = "short-lived";
   other.ttl_seconds = 60;
-  CHECK(stamped_ahead(three, n1, other, now) == 0);
+  CHECK(coordinated_by_n1(other) == 0);
   // Where nobody else is left it goes on behind its own stamps.
   three.world.kill(n2);
   three.world.kill(n3);

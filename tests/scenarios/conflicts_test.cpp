@@ -165,7 +165,7 @@ TEST_CASE("a value that ends at its time takes with it what it won against", "[S
   play([](std::uint64_t seed) {
     Stage s(seed, last_writer_wins());
     Tie tie(s, "k");
-    REQUIRE(s.put(tie.one, "k", "short", {.w = 1, .ttl = 60}));
+    REQUIRE(s.put(tie.one, "k", "short", {.w = 1, .ttl = 3600 + 60}));  // an hour behind
     REQUIRE(s.put(tie.other, "k", "long"));
     tie.end();
     const Values winner = s.agreed("k");

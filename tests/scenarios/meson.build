@@ -9,4 +9,5 @@ suites += {'scenarios': [
     'repair_test.cpp',
     'silent_nodes_test.cpp',
     'stage.cpp',
+    'clocks_test.cpp',
   ), [sim_cluster]]}

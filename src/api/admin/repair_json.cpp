@@ -74,7 +74,7 @@ Json copy_of(const kv::KeyCopy& copy, const cluster::View& view) {
   for (const kv::Sibling& value : copy.object.live)
     live.push_back({{"dot", dot_text(value.dot)},
                     {"etag", dot_text(value.dot)},
-                    {"modified", rfc3339(value.stamp.microseconds())},
+                    {"modified", rfc3339(kv::date_of(value))},
                     {"expires", time_or_null(value.expires)},
                     {"deleted", value.removed},
                     {"size", value.value.size()},

@@ -28,7 +28,7 @@ std::optional<std::size_t> position(std::string_view digits) {
 
 }  // namespace
 
-Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified) {
+Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified, WallTime now) {
   if (fields.if_match.data() != nullptr) {
     if (!names_etag(fields.if_match, etag)) return Precondition::failed;
   } else if (fields.if_unmodified_since.data() != nullptr) {
@@ -37,7 +37,8 @@ Precondition judge(const KvFields& fields, std::string_view etag, WallTime modif
   if (fields.if_none_match.data() != nullptr) {
     if (names_etag(fields.if_none_match, etag)) return Precondition::not_modified;
   } else if (fields.if_modified_since.data() != nullptr) {
-    if (modified_since(fields.if_modified_since, modified) == false)
+    const bool in_future = now != 0 && parse_http_date(fields.if_modified_since) > now;
+    if (!in_future && modified_since(fields.if_modified_since, modified) == false)
       return Precondition::not_modified;
   }
   return Precondition::serve;

@@ -20,8 +20,10 @@ enum class Precondition : std::uint8_t {
 };
 
 /// By If-Match or If-Unmodified-Since, then If-None-Match or If-Modified-Since. An `etag` that is
-/// empty matches "*" only.
-Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified);
+/// empty matches "*" only. An If-Modified-Since later than `now` (0: unknown) is ignored: it comes
+/// from a wrong clock, and would hide every change until then.
+Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified,
+                   WallTime now = 0);
 
 struct ByteRange {
   std::size_t begin = 0;

@@ -84,9 +84,19 @@ HttpResponse precondition_failed(const Asked& asked) {
                           asked);
 }
 
+/// Last-Modified must not be later than Date (RFC 9110, 8.8.2.1).
+std::string last_modified(const kv::FoundValue& value, const kv::Found& found) {
+  return http_date(found.as_of == 0 ? value.modified : std::min(value.modified, found.as_of));
+}
+
+/// Dates the response by the same clock as its values, rather than by the machine's.
+void set_date(HttpResponse& response, const kv::Found& found) {
+  if (found.as_of != 0) response.set("Date", http_date(found.as_of));
+}
+
 HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {
   kv::FoundValue& value = found.values.front();
-  const Precondition verdict = judge(fields, value.etag, value.modified);
+  const Precondition verdict = judge(fields, value.etag, value.modified, found.as_of);
   if (verdict == Precondition::failed) return precondition_failed(asked);
   const auto range = wanted_range(fields, value.etag, value.value.size());
   if (range && range->size == 0 && asked.method == HttpMethod::get)
@@ -94,7 +104,8 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   const bool unchanged = verdict == Precondition::not_modified;
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
   response.set("ETag", quoted(value.etag));
-  response.set("Last-Modified", http_date(value.modified));
+  response.set("Last-Modified", last_modified(value, found));
+  set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
   response.set("Content-Type", std::move(value.content_type));
@@ -123,7 +134,7 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
     HttpResponse part;
     part.set("Content-Type", value.content_type);
     part.set("ETag", quoted(value.etag));
-    part.set("Last-Modified", http_date(value.modified));
+    part.set("Last-Modified", last_modified(value, found));
     set_kept_fields(part, value);
     body.append("--").append(boundary).append("\r\n");
     for (const auto& [name, text] : part.fields)
@@ -132,6 +143,7 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
   }
   body.append("--").append(boundary).append("--\r\n");
   HttpResponse response = new_response(300, asked);
+  set_date(response, found);
   response.set("Content-Type", "multipart/mixed; boundary=" + boundary);
   set_body(response, asked, SharedBytes(std::move(body)));
   return response;

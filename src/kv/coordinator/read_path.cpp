@@ -124,10 +124,11 @@ Found found_of(const Placed& placed, const Object& object, const DotSet& context
   Found found;
   for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
     found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
-                            sibling->stamp.microseconds(), sibling->expires, sibling->meta});
+                            date_of(*sibling), sibling->expires, sibling->meta});
   found.context = encode_context(placed.key_hash, client_context(context, live_dots(object)));
   found.replicas = static_cast<unsigned>(placed.replicas.reads.size());
   found.epoch = placed.view->epoch();
+  found.as_of = as_of;
   return found;
 }
 
@@ -385,6 +386,7 @@ std::optional<LocalObject> ReadPath::at_hand(const Placed& placed, WallTime as_o
 Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
   if (auto wrong = check_name(request.name)) co_return std::move(*wrong);
   if (with_.loop.clock().now() >= request.deadline) co_return too_late(0, 1, false);
+  if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(request.deadline);
   while (true) {
     Placed placed = place(with_.metadata.view(), request.name);
     const Epoch epoch = placed.view->epoch();

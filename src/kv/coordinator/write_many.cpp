@@ -152,7 +152,7 @@ Task<void> send_together(std::shared_ptr<Group> group, NodeId node,
   std::vector<Heard> heard;
   for (std::size_t i = 0; i < writes.size(); ++i) {
     Heard each{writes[i], {node, Error{ErrorCode::unreachable, ""}}};
-    if (!replies.empty()) each.answer.status = decode_apply_reply(replies[i], &each.answer.clock);
+    if (!replies.empty()) each.answer.status = decode_apply_reply(replies[i]);
     if (each.answer.status) {
       heard.push_back(std::move(each));
     } else {
@@ -325,14 +325,11 @@ Task<ManyWritten> WritePath::coordinate_all(std::vector<Planned> writes, Instant
   ManyWritten outcomes(writes.size());
   std::vector<LocalWrite> local;
   std::vector<std::size_t> places;  // of `local`
-  bool asked = false;               // what time it is: once for all
+  if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
   for (std::size_t i = 0; i < writes.size(); ++i) {
     Outcome<LocalWrite> write = local_write(writes[i].order, writes[i].placed, writes[i].demands);
     if (!write) outcomes[i] = write.error();
     if (!write) continue;
-    const bool doubts = goes_by_time(write->terms) && with_.clocks.in_doubt() &&
-                        !others(writes[i].placed.replicas, with_.self).empty();
-    if (doubts && !std::exchange(asked, true)) co_await ask_clocks(writes[i].placed, deadline);
     write->time = with_.clocks.span();
     // Who must look first goes alone.
     if (looks_first(writes[i].order, writes[i].placed)) continue;
@@ -398,7 +395,6 @@ Task<ManyWritten> WritePath::spread_all(std::shared_ptr<Group> group) {
       continue;
     }
     for (const Heard& each : *heard) {
-      hear_clock(each.answer);
       std::optional<Tally>& tally = tallies[each.write];
       if (!tally || !tally->open()) continue;
       tally->take(each.answer);

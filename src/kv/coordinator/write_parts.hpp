@@ -33,7 +33,6 @@ struct Answer {
   NodeId node{};
   Status status;
   std::optional<NodeId> holder{};  ///< Who has a hint for the node, which has not taken it.
-  WallTime clock = 0;              ///< Of the node, where it told.
   Duration time{};                 ///< That it took.
   bool early = false;              ///< Only of the holder: the node may still take it itself.
 };

@@ -38,7 +38,7 @@ Task<void> writing::send(HintCollaborators with, Letter letter, std::shared_ptr<
     if (reply) {
       call.answered();
       with.statistics.latency[Operation::put][Stage::replica].record(answer.time);
-      answer.status = decode_apply_reply(*reply, &answer.clock);
+      answer.status = decode_apply_reply(*reply);
     } else {
       answer.status = reply.error();
     }
@@ -68,17 +68,8 @@ namespace {
 
 using Begun = Inbox<Result<Coordinated>>;
 
-// Of a write that looks first what others have, or what their clocks say.
+// Of a write that looks first what others have.
 constexpr Duration patience = std::chrono::milliseconds(500);
-
-Task<void> ask_clock(HintCollaborators with, NodeId node, Message frame, Instant until,
-                     std::shared_ptr<Answers> answers) {
-  Answer answer{node, {}};
-  const auto reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(frame), until);
-  if (reply) answer.status = decode_apply_reply(*reply, &answer.clock);
-  answers->send(std::move(answer));
-}
 
 // The write on this node. `begun` hears of it as soon as its frame may go out, or that it will not;
 // this node's own vote comes with the others'.
@@ -260,37 +251,13 @@ bool WritePath::looks_first(const WriteOrder& order, const Placed& placed) const
   return !order.context && with_.homes.behind(placed.arc, reachable);
 }
 
-// A run that begins may be the one with the wrong time. Replicas tell theirs in answer to a frame,
-// here one that changes nothing.
-Task<void> WritePath::ask_clocks(const Placed& placed, Instant deadline) {
-  ApplyOrder nothing;
-  nothing.epoch = placed.view->changed_at(placed.arc.arc);
-  nothing.data_key = placed.data_key;
-  nothing.n = placed.arc.n;
-  nothing.durability = cluster::Durability::memory;
-  const Message frame = encode(nothing);
-  const Instant until = std::min(deadline, with_.loop.clock().now() + patience);
-  const auto answers = std::make_shared<Answers>(with_.loop.clock());
-  std::size_t asked = 0;
-  for (const NodeId node : others(placed.replicas, with_.self)) {
-    if (!with_.loop.peers().reachable(node) || with_.watch.mute(node)) continue;
-    with_.nursery.spawn(ask_clock(with_, node, frame, until, answers));
-    ++asked;
-  }
-  for (; asked > 0; --asked) {
-    const std::optional<Answer> answer = co_await answers->next(until);
-    if (!answer) break;
-    hear_clock(*answer);
-  }
-}
-
 Task<Outcome<Written>> WritePath::coordinate(WriteOrder order, Placed placed, WriteDemands demands,
                                              Instant deadline, Journey& journey) {
   Outcome<LocalWrite> made = local_write(order, placed, demands);
   if (!made) co_return made.error();
   LocalWrite& write = *made;
   write.deadline = deadline;
-  if (goes_by_time(write.terms) && with_.clocks.in_doubt()) co_await ask_clocks(placed, deadline);
+  if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
   write.time = with_.clocks.span();
   const bool stands_in = !placed.replicas.contains(with_.self);
   const std::size_t majority = quorum_size(0, placed.replicas.reads.size());
@@ -402,17 +369,12 @@ Task<Outcome<Written>> WritePath::spread_once(const Spreading& job, bool* stale)
         with_.nursery.spawn(stand_in_early(stand_ins, node, job.deadline, hear));
       continue;
     }
-    hear_clock(*answer);
     if (!answer->early)
       (answer->node == with_.self ? job.journey->storage : job.journey->replica) = answer->time;
     tally.take(*answer);
   }
   *stale = tally.stale();
   co_return outcome_of(job, tally);
-}
-
-void WritePath::hear_clock(const Answer& answer) {
-  if (answer.clock != 0) with_.clocks.heard(answer.node, answer.clock);
 }
 
 Outcome<Written> WritePath::outcome_of(const Spreading& job, const Tally& tally) const {

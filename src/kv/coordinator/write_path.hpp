@@ -57,8 +57,6 @@ class WritePath {
   Task<Outcome<Written>> spread_anew(writing::Spreading job);
   Task<Outcome<Written>> spread_once(const writing::Spreading& job, bool* stale);
   Task<Status> renew(writing::Spreading& job);
-  Task<void> ask_clocks(const Placed& placed, Instant deadline);
-  void hear_clock(const writing::Answer& answer);
   Outcome<Written> outcome_of(const writing::Spreading& job, const writing::Tally& tally) const;
   Written written(const writing::Spreading& job, const WriteQuorum& quorum) const;
 

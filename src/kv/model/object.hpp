@@ -50,7 +50,15 @@ struct Sibling {
   /// No value, but the remains that a delete, or the end of a value's time, leaves of writes with
   /// idempotency keys (retries.hpp). Replicas treat it like any other; nobody is shown it.
   bool removed = false;
+  /// How far the stamp was ahead of the time of the write, in microseconds. Stamps never go back,
+  /// so they lead after a clock was corrected. 0 for small leads, and below feature level 2.
+  std::uint64_t stamp_lead = 0;
 };
+
+/// When the value was written, in microseconds since 1970. Only stamps order values.
+inline std::uint64_t date_of(const Sibling& sibling) {
+  return sibling.stamp.microseconds() - sibling.stamp_lead;
+}
 
 /// Of two copies with one dot: has `theirs` ended, and `mine` not yet? Then it takes its place, so
 /// that what one reader was told to be gone is shown to no other.

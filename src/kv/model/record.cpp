@@ -14,6 +14,8 @@ namespace ouro::kv {
 namespace {
 
 constexpr char record_version = 2;
+/// The same with Sibling::stamp_lead. Written only for a record in which a value has one.
+constexpr char dated_record_version = 3;
 /// In the time at which a value expires: it is what a delete left.
 constexpr std::uint64_t removed_flag = std::uint64_t{1} << 63;
 constexpr std::uint64_t head_seed = 0x6f626a656374;  // sets heads apart from other hashed bytes
@@ -42,7 +44,11 @@ Dot read_dot(StrictReader& strict) {
   return dot;
 }
 
-void put_sibling(std::string& out, const Sibling& sibling) {
+bool has_stamp_lead(const Object& object) {
+  return std::ranges::any_of(object.live, [](const Sibling& s) { return s.stamp_lead != 0; });
+}
+
+void put_sibling(std::string& out, const Sibling& sibling, bool dated) {
   check(well_formed(sibling.dot));
   check(sibling.content_type.size() <= content_type_size_max);
   check(sibling.meta.size() <= meta_size_max);
@@ -50,6 +56,7 @@ void put_sibling(std::string& out, const Sibling& sibling) {
   check(sibling.value.size() <= value_size_max);
   put_dot(out, sibling.dot);
   put_fixed(out, sibling.stamp.packed);
+  if (dated) put_varint(out, sibling.stamp_lead);
   put_varint(out, sibling.expires | (sibling.removed ? removed_flag : 0));
   put_sized(out, sibling.content_type);
   put_sized(out, sibling.meta);
@@ -95,10 +102,11 @@ bool read_receipts(Reader& reader, Object& object) {
 }
 
 /// Reads all but the value, and its size into `value_size`.
-Sibling read_sibling(Reader& reader, StrictReader& strict, std::size_t& value_size) {
+Sibling read_sibling(Reader& reader, StrictReader& strict, bool dated, std::size_t& value_size) {
   Sibling sibling;
   sibling.dot = read_dot(strict);
   sibling.stamp.packed = reader.fixed<std::uint64_t>();
+  if (dated) sibling.stamp_lead = strict.number(sibling.stamp.microseconds());
   const std::uint64_t expires = strict.number(std::numeric_limits<std::uint64_t>::max());
   sibling.expires = expires & ~removed_flag;
   sibling.removed = (expires & removed_flag) != 0;
@@ -110,13 +118,13 @@ Sibling read_sibling(Reader& reader, StrictReader& strict, std::size_t& value_si
 }
 
 /// Fills `object` from a head whose checksum was right; its values are cut from `values`.
-Status read_head(std::string_view head, SharedBytes values, Object& object) {
+Status read_head(std::string_view head, SharedBytes values, bool dated, Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
   const std::uint64_t count = strict.number(sibling_count_max);
   for (std::uint64_t i = 0; i < count; ++i) {
     std::size_t size = 0;
-    Sibling sibling = read_sibling(reader, strict, size);
+    Sibling sibling = read_sibling(reader, strict, dated, size);
     if (!strict.ok()) return damaged("a value's description is malformed");
     if (!object.live.empty() && sibling.dot <= object.live.back().dot)
       return damaged("values are out of order");
@@ -126,6 +134,7 @@ Status read_head(std::string_view head, SharedBytes values, Object& object) {
     object.live.push_back(std::move(sibling));
   }
   if (!strict.ok()) return damaged("the number of values is malformed");
+  if (dated && !has_stamp_lead(object)) return damaged("version 3 without a stamp lead");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
   if (!read_receipts(reader, object)) return damaged("what follows the dead dots is malformed");
@@ -138,16 +147,17 @@ Status read_head(std::string_view head, SharedBytes values, Object& object) {
 
 std::vector<SharedBytes> encode_record(const Object& object) {
   check(object.live.size() <= sibling_count_max);
+  const bool dated = has_stamp_lead(object);
   std::string head;
   put_varint(head, object.live.size());
   for (std::size_t i = 0; i < object.live.size(); ++i) {
     check(i == 0 || object.live[i - 1].dot < object.live[i].dot);
-    put_sibling(head, object.live[i]);
+    put_sibling(head, object.live[i], dated);
   }
   object.rest.encode(head);
   put_receipts(head, object);
 
-  std::string front(1, record_version);
+  std::string front(1, dated ? dated_record_version : record_version);
   front.reserve(head.size() + 15);
   put_fixed(front, checksum_of(head));
   put_sized(front, head);
@@ -165,14 +175,15 @@ std::uint64_t last_expiry(std::string_view record) {
   const auto version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
   const std::string_view head = strict.text(record.size());
-  if (!strict.ok() || version != record_version) return 0;
+  const bool dated = version == dated_record_version;
+  if (!strict.ok() || (version != record_version && !dated)) return 0;
 
   Reader parts(head);
   StrictReader strict_parts(parts);
   std::uint64_t last = 0;
   for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
     std::size_t size = 0;
-    const std::uint64_t expires = read_sibling(parts, strict_parts, size).expires;
+    const std::uint64_t expires = read_sibling(parts, strict_parts, dated, size).expires;
     if (expires == 0 || !strict_parts.ok()) return 0;
     last = std::max(last, expires);
   }
@@ -186,16 +197,16 @@ Result<Object> decode_record(const SharedBytes& record) {
   const auto version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
   if (!reader.ok()) return damaged("shorter than its fixed part");
-  if (version != record_version)
+  const bool dated = version == dated_record_version;
+  if (version != record_version && !dated)
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", this build knows " +
-                                             std::to_string(int{record_version}) + " only"};
+                                             ", this build knows 2 and 3 only"};
   const std::string_view head = strict.text(record.size());
   if (!strict.ok()) return damaged("the head is cut short");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
   Object object;
   const SharedBytes values = record.part(record.size() - reader.rest().size());
-  const Status status = read_head(head, values, object);
+  const Status status = read_head(head, values, dated, object);
   if (!status) return status.error();
   return object;
 }

@@ -20,19 +20,31 @@ Receipt receipt_of(const Sibling& value) {
 }
 
 std::uint64_t end_of_remains(const Sibling& value) {
-  return value.removed ? value.expires : value.stamp.microseconds() + remains_time;
+  return value.removed ? value.expires : date_of(value) + remains_time;
 }
 
 bool has_lapsed(const Sibling& value, std::uint64_t now) {
   return expired(value, now) && end_of_remains(value) <= now;
 }
 
+/// Whether `value` was written when the remains of `by` answered no retry any more. A date in the
+/// future comes from a wrong clock and proves nothing.
+bool is_written_anew(const Sibling& value, const Sibling& by, std::uint64_t now) {
+  const std::uint64_t date = date_of(value);
+  const bool in_future = date > now && date - now > HybridClock::max_ahead;
+  return has_lapsed(by, date) && !in_future;
+}
+
 /// Does a receipt that `by` has for another attempt at `value` hold for this one too?
-bool replaces(const Sibling& by, const Sibling& value) {
+bool replaces(const Sibling& by, const Receipt& receipt, const Sibling& value, std::uint64_t now) {
   // Who tries again after all that time writes anew: remains may lie there for longer.
-  if (by.removed) return !expired(by, value.stamp.microseconds());
+  if (by.removed) return !is_written_anew(value, by, now);
   // Two values may each have come after another attempt at the other: then the later one stays.
-  return later(by, value);
+  if (later(by, value)) return true;
+  // A value without receipts replaces nothing in turn, so its stamp, which may be wrong, need not
+  // decide.
+  return value.receipts.empty() && receipt.time != Receipt::lapsed &&
+         !is_written_anew(value, by, now);
 }
 
 }  // namespace
@@ -48,6 +60,7 @@ std::optional<Sibling> remains_of(const Sibling& value) {
   Sibling remains;
   remains.dot = value.dot;
   remains.stamp = value.stamp;
+  remains.stamp_lead = value.stamp_lead;
   remains.expires = end_of_remains(value);
   remains.removed = true;
   remains.receipts = value.receipts;
@@ -104,17 +117,23 @@ bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts) {
   });
 }
 
-DotSet replaced_attempts(const std::vector<Sibling>& live) {
+std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now) {
+  std::uint64_t end = now + remains_time;
+  for (const Sibling& sibling : live) end = std::max(end, end_of_remains(sibling));
+  return end;
+}
+
+DotSet replaced_attempts(const std::vector<Sibling>& live, std::uint64_t now) {
   struct Known {
     std::uint64_t key = 0;
-    std::uint64_t content = 0;
+    const Receipt* receipt = nullptr;
     const Sibling* by = nullptr;
   };
   DotSet dots;
   if (live.size() < 2) return dots;
   std::vector<Known> known;
   for (const Sibling& by : live)
-    for (const Receipt& receipt : by.receipts) known.push_back({receipt.key, receipt.content, &by});
+    for (const Receipt& receipt : by.receipts) known.push_back({receipt.key, &receipt, &by});
   if (known.empty()) return dots;
   std::ranges::sort(known, {}, &Known::key);
   for (const Sibling& value : live) {
@@ -122,8 +141,9 @@ DotSet replaced_attempts(const std::vector<Sibling>& live) {
     const std::uint64_t key = hash64(value.idempotency_key);
     const auto same_key = std::ranges::equal_range(known, key, {}, &Known::key);
     if (same_key.empty()) continue;
-    const auto tells = [&value, content = content_hash(value)](const Known& known_write) {
-      return known_write.content == content && replaces(*known_write.by, value);
+    const auto tells = [&value, now, content = content_hash(value)](const Known& known_write) {
+      return known_write.receipt->content == content &&
+             replaces(*known_write.by, *known_write.receipt, value, now);
     };
     if (std::ranges::any_of(same_key, tells)) dots.add(value.dot);
   }

@@ -14,6 +14,7 @@
 #include "kv/model/object.hpp"
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <vector>
 
@@ -41,7 +42,8 @@ struct EarlierWrite {
 
 /// Nothing if `value` has no idempotency key, or the object does not know it. Known are the writes
 /// of its live values and those of which they have receipts; of remains, and of values that have
-/// ended, only if `now` (microseconds since 1970) is within remains_time.
+/// ended, only if `now` (microseconds since 1970) is within remains_time. Here and in
+/// receipts_for(), `now` must be TimeSpan::steady: a wrong clock must not make a receipt lapse.
 std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value,
                                          std::uint64_t now);
 
@@ -53,8 +55,13 @@ std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet
 /// Is there a receipt for what made this value, from this or another attempt?
 bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts);
 
+/// When the remains of a delete at `now` expire: never before those of what it finds in `live`,
+/// which a clock that is behind would otherwise cut short.
+std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now);
+
 /// The values that should be gone: another attempt at the same write was replaced by what is later
-/// in `live`, or by a delete.
-DotSet replaced_attempts(const std::vector<Sibling>& live);
+/// in `live`, or by a delete. `now` exposes dates from a clock that was ahead.
+DotSet replaced_attempts(const std::vector<Sibling>& live,
+                         std::uint64_t now = std::numeric_limits<std::uint64_t>::max());
 
 }  // namespace ouro::kv

@@ -34,7 +34,7 @@ bool same_content(const Sibling& a, const Sibling& b) {
 
 std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Conflicts conflicts,
                                   std::uint64_t now) {
-  const DotSet replaced = replaced_attempts(live);
+  const DotSet replaced = replaced_attempts(live, now);
   std::vector<const Sibling*> values;
   for (const Sibling& sibling : live)
     if (!sibling.removed && !replaced.contains(sibling.dot)) values.push_back(&sibling);

@@ -19,7 +19,7 @@ Task<Message> answer_compare(RepairCollaborators with, Message request) {
       Error{ErrorCode::busy, "the nodes do not agree on the number of arcs yet"};
   if (order->arc_count == with.metadata.view()->ring().arc_count())
     compared = co_await with.repairs.compare(std::move(order->marks));
-  if (compared) compared->time = with.loop.clock().wall();
+  if (compared) compared->time = with.clocks.local_wall();
   co_return encode_reply(compared);
 }
 

@@ -151,7 +151,6 @@ Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
   if (!reply) co_return false;
   Result<Compared> compared = decode_compare_reply(*reply);
   if (!compared) co_return false;
-  if (parts_.clocks != nullptr) parts_.clocks->heard(peer, compared->time);
   take(peer, asked, std::move(sent), std::move(*compared));
   co_return true;
 }

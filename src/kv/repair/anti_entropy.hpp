@@ -14,7 +14,6 @@
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
 #include "kv/hints/hint_arrivals.hpp"
-#include "kv/model/clock_check.hpp"
 #include "kv/repair/agreement.hpp"
 #include "kv/repair/compare_wire.hpp"
 #include "kv/repair/desk.hpp"
@@ -54,7 +53,6 @@ class AntiEntropy {
     RepairLimits limits = {};
     Statistics* statistics = nullptr;        ///< Null: nothing is counted.
     const HintArrivals* arrivals = nullptr;  ///< Null: nobody keeps hints for this node.
-    ClockCheck* clocks = nullptr;            ///< Is told what time it is to the others.
   };
   explicit AntiEntropy(Parts parts);
   ~AntiEntropy();

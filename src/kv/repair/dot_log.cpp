@@ -30,9 +30,9 @@ Result<WallTime> newest_value(engine::Db& db, std::string_view data_key) {
   if (!*record) return WallTime{0};
   const Result<Object> object = decode_record(**record);
   if (!object) return object.error();
-  Stamp newest;
-  for (const Sibling& sibling : object->live) newest = std::max(newest, sibling.stamp);
-  return newest.microseconds();
+  WallTime newest = 0;
+  for (const Sibling& sibling : object->live) newest = std::max(newest, date_of(sibling));
+  return newest;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "kv/flow/on_lane.hpp"
 #include "kv/model/context.hpp"
+#include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/storage/names.hpp"
@@ -97,8 +98,12 @@ Task<Status> FormerKeys::move_key(const Key& key) {
   const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Patience());
   if (!local) co_return local.error();
   const cluster::Conflicts conflicts = key.present.view->defaults().conflicts;
-  const std::vector<const Sibling*> values = shown(local->object.live, conflicts, with.time());
+  const TimeSpan time = with.clocks.span();
+  const std::vector<const Sibling*> values = shown(local->object.live, conflicts, time.earliest);
   if (values.empty()) co_return Status();
+  // The key is removed as a whole below, which must not take a value that is only hidden.
+  if (shown(local->object.live, conflicts, time.steady).size() > values.size())
+    co_return Error{ErrorCode::busy, "the time by which a value has expired is not steady yet"};
   for (const Sibling* const value : values) {
     co_await with.governor.admit(value->value.size());
     const Outcome<void> written = co_await write_anew(key, *value);
@@ -124,13 +129,13 @@ Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value)
     Get get{key.name, std::nullopt, deadline};
     const Outcome<Found> found = co_await parts_.coordinator.get(std::move(get));
     if (!found) co_return found.error();
-    if (!found->values.empty() && found->values.front().modified >= value.stamp.microseconds()) {
+    if (!found->values.empty() && found->values.front().modified >= date_of(value)) {
       parts_.with.statistics.lww_discarded.add();
       co_return Outcome<void>();
     }
   }
   const WallTime now = parts_.with.time();
-  if (expired(value, now)) co_return Outcome<void>();
+  if (expired(value, now)) co_return too_late(0, 1, false);  // move_key() decides next time
   // It replaces nothing, and is refused if the bucket was truncated meanwhile.
   const std::string context = encode_context(key.present.key_hash, DotSet());
   Put put{key.name, value.value, value.content_type, context, std::nullopt, deadline};

@@ -17,7 +17,8 @@ namespace ouro::kv {
 namespace {
 
 /// How much further than the last stamp the reserved ones reach: one more row every so often.
-constexpr std::uint64_t reserve_microseconds = 10'000'000;
+/// A restart may put stamps this far ahead of the time.
+constexpr std::uint64_t reserve_microseconds = 100'000;
 /// The same while stamps are ahead of the clock: they grow by single events then.
 constexpr std::uint64_t reserve_ahead = 1'000;
 

@@ -12,7 +12,6 @@
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
-#include "kv/model/clock_check.hpp"
 #include "kv/model/dot.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/merge.hpp"
@@ -20,6 +19,7 @@
 #include "kv/model/passed.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/time_estimate.hpp"
 #include "kv/replica/fence.hpp"
 #include "kv/replica/home_map.hpp"
 #include "kv/replica/repaired_keys.hpp"
@@ -47,14 +47,8 @@ struct LocalTerms {
   cluster::Conflicts conflicts = cluster::Conflicts::siblings;
   bool require_context = false;   ///< If the key has a value.
   std::size_t siblings_max = 64;  ///< Values that the key may have after the write.
-  std::uint64_t ttl_seconds = 0;  ///< From the write's stamp on; 0: for ever.
+  std::uint64_t ttl_seconds = 0;  ///< From the time of the write; 0: for ever.
 };
-
-/// Does anything depend on when the write happens? Then a node whose stamps are far ahead leaves it
-/// to others.
-inline bool goes_by_time(const LocalTerms& terms) {
-  return terms.conflicts == cluster::Conflicts::lww || terms.ttl_seconds > 0;
-}
 
 /// What became of a local write.
 struct Coordinated {
@@ -168,10 +162,9 @@ class HomeStore {
   /// for. Nobody is in a hurry: mostly clients' writes bring it there before long, at no cost.
   Task<Status> sync(std::vector<ArcId> arcs);
 
-  /// Drops what of the key has expired at `now` (R18; see drop_expired() in kv/model/shown.hpp).
-  /// Whoever tells a reader that a value's time is over does this first: every later quorum then
-  /// meets a replica that knows it to be dead, and the value does not live again for a reader whose
-  /// clock is behind.
+  /// Drops what of the key has expired at `now` (R18; see drop_expired() in shown.hpp), which must
+  /// not be later than TimeSpan::steady. A replica does this before it tells a reader that the
+  /// value is gone, so that every later quorum meets one that knows it to be dead.
   Task<Status> expire(ArcId arc, std::string data_key, WallTime now);
 
   /// Drops what only waited for dots that have been seen since: see unsettled keys in
@@ -332,6 +325,7 @@ class HomeStore {
   TimeSpan time_of(const LocalWrite& write) const;
   Result<Coordinated> coordinate_elsewhere(LocalWrite& write);
   Status decide(LocalWrite& write, const KeyState& key, Draft& draft, Coordinated& result);
+  void date(Sibling& value, const Object& object, const LocalWrite& write);
   void replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write);
   /// Takes away what replaced_attempts() names (kv/model/retries.hpp); the dot of that, if there
   /// was any.

@@ -65,6 +65,13 @@ Error not_registered() {
           "this run of the node is not registered yet: another replica must coordinate"};
 }
 
+/// Whether the write's stamp decides which value wins or, below feature level 2, dates something
+/// that expires. A node whose stamps are far ahead leaves such a write to others.
+bool goes_by_time(const LocalWrite& write) {
+  return write.terms.conflicts == cluster::Conflicts::lww || write.terms.ttl_seconds > 0 ||
+         (write.value && !write.value->idempotency_key.empty());
+}
+
 Error stamps_ahead() {
   return {ErrorCode::unreachable,
           "this node gave out stamps far ahead of its clock: another replica must coordinate"};
@@ -96,7 +103,13 @@ Task<Result<Coordinated>> HomeStore::coordinate(LocalWrite write) {
 Result<Coordinated> HomeStore::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
   if (const Status in = admit(write.arc, write.epoch); !in) return in.error();
   if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
-  if (goes_by_time(write.terms) && !write.last_resort && stamps_.ahead_of(time_of(write).earliest))
+  const TimeSpan time = time_of(write);
+  // Stamps from a clock that was ahead would lead for as long as its error was large.
+  if (time.steady != 0 && stamps_.ahead_of(time.latest)) {
+    stamps_ = HybridClock();
+    reserved_ = Stamp();
+  }
+  if (goes_by_time(write) && !write.last_resort && stamps_.ahead_of(time.earliest))
     return stamps_ahead();
   Draft draft{key->second.object, changes.seen(write.arc), {}};
   Coordinated result;
@@ -127,12 +140,13 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
                          Coordinated& result) {
   ArcState& arc = arcs_[write.arc];
   const cluster::Conflicts conflicts = write.terms.conflicts;
-  const std::uint64_t now = time_of(write).earliest;
+  const TimeSpan time = time_of(write);
+  const std::uint64_t now = time.earliest;
   const DotSet passed = fold_passed(arc, write.data_key, draft.object);
   result.existed = !shown(draft.object.live, conflicts, now).empty();
 
   std::optional<EarlierWrite> earlier;
-  if (write.value) earlier = find_earlier(draft.object.live, *write.value, now);
+  if (write.value) earlier = find_earlier(draft.object.live, *write.value, time.steady);
   if (earlier && !earlier->same) return reused();
   if (earlier) {
     result.dot = earlier->dot;
@@ -169,6 +183,22 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
   return {};
 }
 
+/// Gives the value its stamp, its date and its expiry. The last two come from the time and not from
+/// the stamp, which may be ahead of it.
+void HomeStore::date(Sibling& value, const Object& object, const LocalWrite& write) {
+  const TimeSpan now = time_of(write);
+  value.stamp = stamps_.tick(now.earliest);
+  const std::uint64_t stamped = value.stamp.microseconds();
+  const bool leads = stamped > now.earliest + static_cast<std::uint64_t>(clock_tolerance.count());
+  if (leads && parts_.metadata != nullptr && parts_.metadata->view()->feature_level() >= 2)
+    value.stamp_lead = stamped - now.earliest;
+  // By whichever clock is right it does not end too early.
+  if (value.removed)
+    value.expires = end_of_delete(object.live, now.latest);
+  else if (write.terms.ttl_seconds > 0)
+    value.expires = now.latest + write.terms.ttl_seconds * second;
+}
+
 /// Carries the write out over `object` (R4), and counts what nobody said to have seen.
 void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write) {
   const std::size_t values = values_of(object);
@@ -187,7 +217,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
     }
   }
   std::vector<Receipt> receipts =
-      receipts_for(object.live, write.context ? *write.context : live, time_of(write).earliest);
+      receipts_for(object.live, write.context ? *write.context : live, time_of(write).steady);
   // What was replaced in one attempt is replaced in all.
   if (write.context)
     for (const Sibling& sibling : object.live)
@@ -197,11 +227,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
     Sibling& value = *write.value;
     value.dot = dot;
     value.receipts = std::move(receipts);
-    const TimeSpan now = time_of(write);
-    value.stamp = stamps_.tick(now.earliest);
-    const std::uint64_t time = value.removed ? remains_time : write.terms.ttl_seconds * second;
-    // By whichever clock is right it does not end too early.
-    if (time > 0) value.expires = std::max(value.stamp.microseconds(), now.latest) + time;
+    date(value, object, write);
     coordinate_put(object, seen, std::move(value), write.context);
   } else {
     coordinate_remove(object, seen, dot, write.context);
@@ -216,7 +242,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
 /// one.
 std::optional<Dot> HomeStore::remove_replaced(ArcState& arc, const std::string& key, Object& object,
                                               DotSet& seen) {
-  const DotSet replaced = replaced_attempts(object.live);
+  const DotSet replaced = replaced_attempts(object.live, parts_.clock.wall());
   if (replaced.empty() || (parts_.fence != nullptr && !parts_.fence->may_mint()))
     return std::nullopt;
   const std::uint64_t last = std::max(arc.counter, seen.last_counter(parts_.self));

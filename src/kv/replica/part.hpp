@@ -7,7 +7,7 @@
 #include "kv/flow/peer_watch.hpp"
 #include "kv/flow/slow_requests.hpp"
 #include "kv/flow/statistics.hpp"
-#include "kv/model/clock_check.hpp"
+#include "kv/model/cluster_clock.hpp"
 #include "kv/replica/homes.hpp"
 #include "kv/storage/local_reader.hpp"
 #include "runtime/nursery.hpp"
@@ -29,10 +29,10 @@ struct Collaborators {
   ForegroundGovernor& governor;
   PeerWatch& watch;
   HedgeBudget& hedges;
-  ClockCheck& clocks;
+  ClusterClock& clocks;  ///< The clock of `loop`.
 
   /// By which it is decided what has expired to clients.
-  WallTime time() const { return clocks.span().earliest; }
+  WallTime time() const { return clocks.wall(); }
 };
 
 }  // namespace ouro::kv

@@ -2,7 +2,6 @@
 
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/model/stamp.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -12,12 +11,10 @@ namespace {
 
 bool never_expires(const Sibling& sibling) { return sibling.expires == 0; }
 
-// Whose clock nobody has looked at yet drops nothing: the reader hides what has expired to it.
-// Where nobody else has copies nobody tells.
-WallTime time_to_drop(const Collaborators& with, ArcId arc, WallTime as_of) {
-  const bool alone = with.metadata.view()->replicas(arc.arc, arc.n).writes.size() == 1;
-  const bool known = alone || !with.clocks.heard_none();
-  return judged_at(as_of, known ? with.clocks.time_to_drop() : 0);
+// What has expired to the reader only, or by a time that is not steady yet, the reader hides.
+WallTime time_to_drop(const Collaborators& with, WallTime as_of) {
+  const WallTime steady = with.clocks.span().steady;
+  return as_of == 0 ? steady : std::min(as_of, steady);
 }
 
 // How many values that was.
@@ -31,14 +28,10 @@ Result<std::size_t> leave_out_expired(const Collaborators& with, ArcId arc,
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return key.error();
   const cluster::Conflicts conflicts = view->bucket(key->bucket, key->generation).conflicts;
-  return drop_expired(object, conflicts, time_to_drop(with, arc, as_of));
+  return drop_expired(object, conflicts, time_to_drop(with, as_of));
 }
 
 }  // namespace
-
-WallTime judged_at(WallTime asked, WallTime here) {
-  return asked == 0 ? here : std::min(asked, here + HybridClock::max_ahead);
-}
 
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
                                            const std::string& data_key, WallTime as_of) {
@@ -60,7 +53,7 @@ Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::strin
   if (!expired) co_return expired.error();
   if (*expired == 0) co_return local;
   // If it fails the value is dropped by the next who asks; this answer is right all the same.
-  const WallTime now = time_to_drop(with, arc, as_of);
+  const WallTime now = time_to_drop(with, as_of);
   static_cast<void>(co_await with.homes.expire(arc, std::move(data_key), now));
   co_return local;
 }

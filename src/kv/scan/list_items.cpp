@@ -22,7 +22,7 @@ std::optional<Listed> listed_of(std::string key, std::vector<PageValue> live,
   listed.siblings = static_cast<unsigned>(live.size());
   listed.size = newest.size;
   listed.newest.etag = to_string(newest.dot);
-  listed.newest.modified = newest.stamp.microseconds();
+  listed.newest.modified = newest.stamp.microseconds() - newest.stamp_lead;
   listed.newest.expires = newest.expires;
   listed.newest.content_type = std::move(newest.content_type);
   listed.newest.value = std::move(newest.value);

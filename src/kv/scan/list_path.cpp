@@ -105,7 +105,8 @@ Task<Outcome<Listing>> ListPath::list(List request) {
 }
 
 Task<Outcome<Listing>> ListPath::list_once(const List& request) {
-  Clock& clock = parts_.with.loop.clock();
+  ClusterClock& clock = parts_.with.clocks;
+  if (clock.in_doubt()) co_await clock.confirm(request.deadline);
   const auto view = parts_.with.metadata.view();
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   Run run{request,

@@ -74,7 +74,8 @@ NamedKey key_of(const NameOrder& order, Place place, Object object) {
                     sibling.expires,
                     sibling.value.size(),
                     std::move(sibling.content_type),
-                    {}};
+                    {},
+                    sibling.stamp_lead};
     if (order.values) value.value = std::move(sibling.value);  // it pins what holds it
     key.live.push_back(std::move(value));
   }

@@ -52,6 +52,7 @@ struct PageValue {
   std::uint64_t size = 0;
   std::string content_type;
   SharedBytes value;
+  std::uint64_t stamp_lead = 0;  ///< As Sibling::stamp_lead.
 };
 
 struct PageKey {

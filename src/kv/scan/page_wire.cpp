@@ -63,6 +63,9 @@ bool read_arc(Reader& reader, const SharedBytes& all, ArcPage& page) {
   return reader.ok();
 }
 
+/// Set in a value's expiry if its stamp lead follows. Values have one from feature level 2 on.
+constexpr std::uint64_t stamp_lead_flag = std::uint64_t{1} << 63;
+
 }  // namespace
 
 void put_value(std::string& out, const PageValue& value) {
@@ -70,7 +73,8 @@ void put_value(std::string& out, const PageValue& value) {
   put_varint(out, value.dot.actor.boot);
   put_varint(out, value.dot.counter);
   put_fixed(out, value.stamp.packed);
-  put_varint(out, value.expires);
+  put_varint(out, value.expires | (value.stamp_lead != 0 ? stamp_lead_flag : 0));
+  if (value.stamp_lead != 0) put_varint(out, value.stamp_lead);
   put_varint(out, value.size);
   put_sized(out, value.content_type);
   put_sized(out, value.value);
@@ -81,7 +85,9 @@ bool read_value(Reader& reader, const SharedBytes& all, PageValue& value) {
   value.dot.actor.boot = static_cast<Boot>(reader.varint_up_to(0xffff'ffff));
   value.dot.counter = reader.varint();
   value.stamp.packed = reader.fixed<std::uint64_t>();
-  value.expires = reader.varint();
+  const std::uint64_t expires = reader.varint();
+  value.expires = expires & ~stamp_lead_flag;
+  if (expires != value.expires) value.stamp_lead = reader.varint_up_to(value.stamp.microseconds());
   value.size = reader.varint();
   value.content_type = text(reader);
   const std::string_view bytes = reader.sized();

@@ -40,7 +40,8 @@ PageKey page_key(std::string_view data_key, Object object, bool values) {
                     sibling.expires,
                     sibling.value.size(),
                     std::move(sibling.content_type),
-                    {}};
+                    {},
+                    sibling.stamp_lead};
     if (values) value.value = SharedBytes(std::string(sibling.value.view()));
     key.live.push_back(std::move(value));
   }

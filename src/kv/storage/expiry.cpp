@@ -9,9 +9,8 @@ namespace ouro::kv {
 
 void ExpiryHorizon::advance(WallTime now) {
   const WallTime to = now > delay ? now - delay : 0;
-  WallTime from = horizon_.load();
-  while (from < to && !horizon_.compare_exchange_weak(from, to)) {
-  }
+  horizon_.store(to);
+  if (to != 0 && heard_.load() > to) heard_.store(to);
 }
 
 bool ExpiryHorizon::passed(std::string_view record) const {

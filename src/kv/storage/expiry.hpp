@@ -17,7 +17,8 @@ class ExpiryHorizon {
   /// Later than clocks may differ, so that no reader still counts on what is gone.
   static constexpr WallTime delay = 120'000'000;
 
-  /// The node's wall clock says `now`. The horizon never moves back.
+  /// `now` is the node's TimeSpan::steady. The horizon follows it, also backwards, and is 0 while
+  /// there is none. Called on the loop that calls heard_all().
   void advance(WallTime now);
   WallTime time() const { return horizon_.load(); }
 

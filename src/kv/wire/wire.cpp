@@ -277,11 +277,10 @@ Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock) {
   return pack(MessageKind::apply_reply, proto);
 }
 
-Status decode_apply_reply(const Message& message, WallTime* clock) {
+Status decode_apply_reply(const Message& message) {
   const Result<wire::ApplyReply> proto =
       unpack<wire::ApplyReply>(MessageKind::apply_reply, message);
   if (!proto) return proto.error();
-  if (clock != nullptr) *clock = proto->clock();
   return error_of(*proto);
 }
 

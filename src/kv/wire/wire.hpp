@@ -82,6 +82,7 @@ Message encode(const ApplyOrder& order);
 Message encode(const FetchOrder& order);
 /// Of `journey` it tells the times that only the coordinator knows.
 Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journey = {});
+/// `clock`: the machine's wall time, from which nodes of feature level 1 learn the time.
 Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0);
 Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch);
 
@@ -92,7 +93,7 @@ Result<FetchOrder> decode_fetch(const Message& message);
 /// `journey`: gets the times that the coordinator told.
 Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* journey = nullptr);
 /// `clock`: set to what the replica's wall clock says, 0 if it does not tell.
-Status decode_apply_reply(const Message& message, WallTime* clock = nullptr);
+Status decode_apply_reply(const Message& message);
 Result<FetchAnswer> decode_fetch_reply(const Message& message);
 
 }  // namespace ouro::kv

@@ -1,0 +1,78 @@
+// Reads the wall clocks of all members and gives a node's data loops the majority's time.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/published.hpp"
+#include "cluster/view.hpp"
+#include "kv/model/clock_survey.hpp"
+#include "kv/model/cluster_clock.hpp"
+#include "kv/storage/expiry.hpp"
+#include "node/clock_log.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace ouro::node {
+
+/// One per node; it works on data loop 0. Every member that was not declared lost is probed, staged
+/// ones too. The probe is the request for the node document "clock", which every release answers
+/// with its local wall time. Borrows its arguments.
+class ClockMonitor {
+ public:
+  ClockMonitor(World& world, const cluster::Metadata& metadata, NodeId self,
+               kv::ExpiryHorizon& horizon);
+  ~ClockMonitor();
+  ClockMonitor(const ClockMonitor&) = delete;
+  ClockMonitor& operator=(const ClockMonitor&) = delete;
+
+  /// Data loop `index` with clock(index) as its clock. Whatever is built on it follows the
+  /// majority's time.
+  Loop& loop(std::size_t index);
+  kv::ClusterClock& clock(std::size_t index);
+  /// The same loop with the machine's own clock.
+  Loop& local_loop(std::size_t index) { return world_.loop(index); }
+
+  /// Both on data loop 0.
+  void start();
+  Task<void> close();
+
+ private:
+  class ClusterLoop;
+  struct Probe {
+    Instant due = Instant::min();
+    std::optional<Instant> sent;  ///< While one is under way.
+    bool failed = false;          ///< The last one did, although the peer seemed reachable.
+  };
+
+  Task<void> run();
+  Task<void> probe(NodeId peer);
+  void follow_members();
+  void read_local();
+  void send_probes();
+  void publish();
+
+  World& world_;
+  Loop& loop_;
+  const cluster::Metadata& metadata_;
+  NodeId self_;
+  kv::ExpiryHorizon& horizon_;
+  kv::ClockSurvey survey_;
+  ClockLog log_;
+  Published<kv::TimeEstimate> estimates_;
+  std::vector<std::unique_ptr<ClusterLoop>> loops_;
+  std::shared_ptr<const cluster::View> view_;  // that `probes_` follows
+  std::map<NodeId, Probe> probes_;
+  Instant publish_due_{};
+  Instant hurry_until_{};  // after a local step, which peers may be about to follow
+  bool agreed_ = false;
+  bool closing_ = false;
+  std::unique_ptr<Timer> timer_;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,99 @@
+// Clusters of one to five nodes whose clocks are stepped, with and without other faults.
+//
+// OURO_SIM_SEED=N runs that seed alone; OURO_CLOCK_COUNT=M runs M seeds from there.
+#include "sim/clock_faults.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/node/timed_operations.hpp"
+#include "tests/node/workload.hpp"
+#include "tests/support/catch.hpp"
+
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::node::clock_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct ClockRun {
+  std::vector<std::string> wrong;
+  std::string faults;
+  TimedOperations::Checked checked;
+};
+
+std::optional<std::uint64_t> clock_run_setting(const char* variable) {
+  const char* const text = std::getenv(variable);
+  if (text == nullptr) return std::nullopt;
+  return std::strtoull(text, nullptr, 10);
+}
+
+ClockRun run_with_clock_steps(std::uint64_t seed) {
+  SeededRandom shape(seed);
+  SimClusterOptions options;
+  options.nodes = 1 + static_cast<unsigned>(seed % 5);
+  options.loops = 1 + shape.below(2);
+  SimCluster cluster(seed, options);
+  Workload workload(cluster, shape.next());
+  TimedOperations& timed = workload.add_timed_operations();
+  const bool other_faults = shape.one_in(2);
+  if (!other_faults) timed.witness().expect_connected();
+  // Nodes drop nothing in their first two minutes.
+  if (shape.one_in(2)) cluster.scheduler().run_for(135s);
+
+  std::vector<sim::WallClock*> clocks;
+  for (const NodeId node : cluster.nodes()) clocks.push_back(&cluster.machine(node).wall());
+  sim::ClockFaults steps(cluster.scheduler(), clocks, shape.next());
+  sim::NemesisOptions trouble;
+  trouble.max_down = 1 + shape.below(options.nodes);
+  trouble.calm_most = 15s;
+  trouble.never = {sim::Trouble::clock};
+  std::optional<sim::Nemesis> nemesis;
+  if (other_faults)
+    nemesis.emplace(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(), shape.next(),
+                    trouble);
+  for (int burst = 0; burst < 12; ++burst) {
+    workload.run(3, 3s);
+    cluster.scheduler().run_for(Duration(shape.below(20'000'000'000)));
+  }
+  steps.heal();
+  if (nemesis) nemesis->heal();
+  cluster.scheduler().run_for(ClockWitness::grace + 1s);
+
+  ClockRun run;
+  run.wrong = workload.verify();
+  if (run.wrong.empty()) run.wrong = workload.verify_disks();
+  if (timed.witness().limits_exceeded()) run.wrong.emplace_back("the faults exceeded their limits");
+  run.checked = timed.checked();
+  for (const std::string& line : steps.log()) run.faults += line + "\n";
+  if (nemesis)
+    for (const std::string& line : nemesis->log()) run.faults += line + "\n";
+  return run;
+}
+
+TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates right") {
+  const std::optional<std::uint64_t> only = clock_run_setting("OURO_SIM_SEED");
+  const std::uint64_t first = only.value_or(1);
+  const std::uint64_t count = clock_run_setting("OURO_CLOCK_COUNT").value_or(only ? 1 : 40);
+  TimedOperations::Checked checked;
+  std::size_t failed = 0;
+  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
+    const ClockRun run = run_with_clock_steps(seed);
+    checked.live += run.checked.live;
+    checked.expired += run.checked.expired;
+    checked.retries += run.checked.retries;
+    std::string report = count == 1 ? run.faults : std::string();
+    for (std::size_t i = 0; i < run.wrong.size() && i < 5; ++i) report += run.wrong[i] + "\n";
+    INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
+    CHECK(run.wrong.empty());
+    if (!run.wrong.empty()) ++failed;
+  }
+  if (count < 10) return;
+  CHECK(checked.live > 10 * count);
+  CHECK(checked.expired > 10 * count);
+  CHECK(checked.retries > count);
+}
+
+}  // namespace
+}  // namespace ouro::node::clock_sim_test

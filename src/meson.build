@@ -40,6 +40,9 @@ cluster = declare_dependency(
     'cluster/state/view.cpp',
     'cluster/planning/voters.cpp',
     'cluster/planning/what_if.cpp',
+    'cluster/planning/bucket_quorums.cpp',
+    'cluster/planning/transfer_time.cpp',
+    'cluster/state/boot_numbers.cpp',
     dependencies: [raft, ring, engine, runtime]),
   dependencies: [raft, ring, engine, runtime])
 

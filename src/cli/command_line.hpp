@@ -112,6 +112,7 @@ struct RecoverCommand {
   bool lead = false;
   std::string follow;  ///< As typed; see cli/commands/recover_command.hpp.
   bool accept_log_loss = false;
+  bool from_backup = false;
   bool yes = false;
   bool json = false;
 };

@@ -12,6 +12,7 @@
 #include "runtime/peers.hpp"
 #include "runtime/tracer.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <optional>
 #include <string_view>
@@ -40,6 +41,8 @@ class Store final : public Coordinator, public Together, public PeerHandler {
 
   /// What this node's replicas do for clients of any node. Its owner turns it every second.
   ArcLoad& load() { return load_; }
+  /// The highest epoch for lack of which a request of a peer was rejected. On any thread.
+  Epoch missed_epoch() const { return missed_epoch_.load(std::memory_order_relaxed); }
 
  private:
   static constexpr std::size_t together_max = std::size_t{64} << 20;  // bytes
@@ -77,6 +80,7 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   WritePath writes_;
   Turns together_;  // of writes that go together, by their bytes
   ArcLoad load_;
+  std::atomic<Epoch> missed_epoch_ = 0;
 };
 
 }  // namespace ouro::kv

@@ -1,5 +1,6 @@
 #include "node/administration.hpp"
 
+#include "kv/flow/pace.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -13,9 +14,19 @@ using namespace std::chrono_literals;
 
 constexpr Duration measuring_time = 2s;
 constexpr Duration leader_time = 10s;
+/// The mover fetches four arcs at a time, and each is throttled by its home loop.
+constexpr std::size_t busy_loops_max = 4;
 }  // namespace
 
 using Planned = Result<cluster::TopologyPlan>;
+
+void NodeAdministration::set_rate(std::uint64_t bytes_per_second, std::size_t loops) {
+  const kv::Pace::Limits pace;
+  const std::uint64_t limit = bytes_per_second != 0 ? bytes_per_second : pace.most;
+  const std::uint64_t busy = std::min(loops, busy_loops_max);
+  bytes_per_second_ = limit;
+  control_.sizes().set_rate({std::min(pace.least, limit) * busy, limit * busy});
+}
 
 std::shared_ptr<const cluster::State> NodeAdministration::state() const {
   return control_.metadata().state();
@@ -78,10 +89,9 @@ Task<Result<cluster::Applied>> NodeAdministration::propose_here(cluster::Command
 }
 
 // Sizes are for people: a member that does not tell them at once is not waited for.
-Task<cluster::PlanKnowledge> NodeAdministration::knowledge(Instant deadline) {
-  cluster::PlanKnowledge knowledge;
+Task<cluster::PlanKnowledge> NodeAdministration::knowledge(Instant deadline, bool fresh) {
   const Instant soon = std::min(deadline, loop_.clock().now() + measuring_time);
-  knowledge.sizes = co_await control_.sizes().of_cluster(soon);
+  cluster::PlanKnowledge knowledge = co_await control_.sizes().of_cluster(soon, fresh);
   knowledge.bytes_per_second = bytes_per_second_;
   for (const cluster::MemberLiveness& member : liveness()->members)
     if (member.state == cluster::swim::State::dead) knowledge.silent.insert(member.id);
@@ -99,7 +109,7 @@ Task<Planned> NodeAdministration::plan_here(Instant deadline) {
 
 Task<Planned> NodeAdministration::plan_for_here(std::shared_ptr<const cluster::State> state,
                                                 Instant deadline) {
-  const cluster::PlanKnowledge known = co_await knowledge(deadline);
+  const cluster::PlanKnowledge known = co_await knowledge(deadline, true);
   kv::Turns::Turn turn(turns_, 1);
   const bool comes = co_await turn.comes(deadline);
   if (!comes)
@@ -115,7 +125,7 @@ Task<Planned> NodeAdministration::plan_for_here(std::shared_ptr<const cluster::S
 
 Task<cluster::Outstanding> NodeAdministration::outstanding_here(Instant deadline) {
   if (!state()->change) co_return cluster::Outstanding();
-  const cluster::PlanKnowledge known = co_await knowledge(deadline);
+  const cluster::PlanKnowledge known = co_await knowledge(deadline, false);
   co_return cluster::outstanding(*state(), known);
 }
 

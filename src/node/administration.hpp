@@ -25,7 +25,8 @@ class NodeAdministration final : public cluster::Administration {
         turns_(control_loop.clock(), 1, plans_waiting_max) {}
 
   /// On the control loop.
-  void set_rate(std::uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
+  /// `bytes_per_second` as in NodeConfig: for each of `loops`.
+  void set_rate(std::uint64_t bytes_per_second, std::size_t loops);
 
   std::shared_ptr<const cluster::State> state() const override;
   std::shared_ptr<const cluster::LivenessView> liveness() const override;
@@ -49,7 +50,7 @@ class NodeAdministration final : public cluster::Administration {
   Task<std::vector<cluster::IncomingArc>> incoming_here();
   Task<Result<cluster::Applied>> propose_here(cluster::CommandBody body, std::string who,
                                               Instant deadline);
-  Task<cluster::PlanKnowledge> knowledge(Instant deadline);
+  Task<cluster::PlanKnowledge> knowledge(Instant deadline, bool fresh);
   Task<Result<cluster::TopologyPlan>> plan_here(Instant deadline);
   Task<Result<cluster::TopologyPlan>> plan_for_here(std::shared_ptr<const cluster::State> state,
                                                     Instant deadline);

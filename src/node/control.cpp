@@ -145,7 +145,8 @@ Task<void> Control::close() {
 Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
   if (from != NodeId{} && cluster::Liveness::takes(request.kind))
     return liveness_.answer(from, std::move(request), deadline);
-  if (from != NodeId{} && kv::ArcSizes::takes(request.kind)) return sizes_.answer();
+  if (from != NodeId{} && kv::ArcSizes::takes(request.kind))
+    return sizes_.answer(std::move(request));
   if (from != NodeId{} && request.kind == static_cast<std::uint16_t>(cluster::MessageKind::part))
     return answer_part(std::move(request), deadline);
   if (request.kind == static_cast<std::uint16_t>(cluster::MessageKind::roster))

@@ -11,5 +11,6 @@ node = declare_dependency(
     'scrub.cpp',
     'shard.cpp',
     'storage.cpp',
+    'self_check.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -148,6 +148,7 @@ class Node::Impl {
         Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
+    administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
     const Result<unsigned> stored = co_await cut_arcs();
@@ -219,7 +220,7 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(config.transfer_bytes_per_second);
+    administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request};

@@ -1,12 +1,16 @@
 // May new clients be sent to this node? And when it ends: have those that it had gone elsewhere?
 #pragma once
 
+#include "api/http/node_fault.hpp"
+#include "base/published.hpp"
 #include "runtime/clock.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::node {
@@ -19,10 +23,19 @@ class Readiness {
   std::vector<std::string> problems(Instant now) {
     const Instant before = asked_.exchange(now);
     interval_.store(before == Instant{} ? Duration{} : now - before);
-    if (!retired_.load()) return {};
+    if (!retired_.load()) return blocking_faults();
     Instant nobody{};
     told_.compare_exchange_strong(nobody, now);
     return {"the node ends"};
+  }
+
+  /// Replaces what the node has found wrong with itself. For one thread.
+  void set_faults(std::vector<api::NodeFault> faults) {
+    faults_.publish(std::make_shared<const std::vector<api::NodeFault>>(std::move(faults)));
+  }
+  std::vector<api::NodeFault> faults() const {
+    const auto faults = faults_.share();
+    return faults ? *faults : std::vector<api::NodeFault>();
   }
 
   void retire() { retired_.store(true); }
@@ -45,6 +58,14 @@ class Readiness {
   static constexpr Duration time_to_turn = std::chrono::milliseconds(100);
   static constexpr Duration patience = std::chrono::seconds(3);
 
+  std::vector<std::string> blocking_faults() const {
+    std::vector<std::string> texts;
+    for (const api::NodeFault& fault : faults())
+      if (fault.blocks_serving) texts.push_back("the node " + fault.text);
+    return texts;
+  }
+
+  Published<std::vector<api::NodeFault>> faults_;
   std::atomic<bool> retired_ = false;
   std::atomic<Instant> told_ = Instant{};    // when first
   std::atomic<Instant> served_ = Instant{};  // when last

@@ -69,14 +69,14 @@ Result<Standing> look(engine::Db& meta) {
   return standing;
 }
 
-Status may_take_over(const Standing& standing) {
+Status may_take_over(const Standing& standing, bool from_backup) {
   if (const Status member = is_still_member(standing); !member) return member;
   const raft::Configuration& now = standing.log.configuration;
   const NodeId self = standing.identity.node;
   if (!standing.state || !now.is_member(self))
     return Error{ErrorCode::not_found,
                  "this node has no metadata log of its own to lead with: choose another survivor"};
-  if (!now.is_joint() && now.voters == std::vector<NodeId>{self})
+  if (!from_backup && !now.is_joint() && now.voters == std::vector<NodeId>{self})
     return Error{ErrorCode::denied,
                  "nothing to do: this node is the only voter already, so start it"};
   return {};
@@ -95,10 +95,10 @@ Status may_wait_for(const Standing& standing, const Takeover& leader, bool accep
                "lead instead, or what only its log says is lost"};
 }
 
-Result<Takeover> take_over(engine::Db& meta, raft::GroupId group) {
+Result<Takeover> take_over(engine::Db& meta, raft::GroupId group, bool from_backup) {
   const Result<Standing> before = look(meta);
   if (!before) return before.error();
-  if (const Status may = may_take_over(*before); !may) return may.error();
+  if (const Status may = may_take_over(*before, from_backup); !may) return may.error();
   raft::ForcedMembers forced;
   forced.self = before->identity.node;
   forced.others = before->log.configuration.members();

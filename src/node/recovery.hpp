@@ -41,16 +41,20 @@ struct Takeover {
 /// Why the node may not take the metadata group over, or wait for a survivor that did. Errors:
 /// denied (it was removed or given up, or there is nothing to do), not_found (it has no log to lead
 /// with), stale_epoch (its log says more than that survivor's, and `accept_log_loss` is false).
-Status may_take_over(const Standing& standing);
+Status may_take_over(const Standing& standing, bool from_backup = false);
 Status may_wait_for(const Standing& standing, const Takeover& leader, bool accept_log_loss);
 
 /// Makes the node the only voter of `group`, a new random number, with all that its log holds. All
 /// other members become learners of it. Errors: those of may_take_over(), the engine's.
-Result<Takeover> take_over(engine::Db& meta, raft::GroupId group);
+Result<Takeover> take_over(engine::Db& meta, raft::GroupId group, bool from_backup = false);
 
 /// Gives the node's log up for the leader's. It keeps its identity and its data, notes whom it
 /// knew, so that the leader can reach it, and waits when it is started, even if its configuration
 /// names founders. Errors: those of may_wait_for(), the engine's.
 Status wait_for(engine::Db& meta, const Takeover& leader, bool accept_log_loss);
+
+/// Before take_over() or wait_for() on a directory that was restored from a backup, whose later
+/// runs other directories may know of: lifts a refusal of it, and makes its next run the newest.
+Status accept_backup(engine::Db& meta);
 
 }  // namespace ouro::node

@@ -157,6 +157,7 @@ class Core {
   void on_append(Packet& request);
   void on_heartbeat(const Packet& request);
   void on_snapshot(Packet& request);
+  bool contradicts_committed(const Packet& request) const;
   void take_entries(std::vector<Entry>& entries);
   void commit_to(Index index);
 
@@ -185,6 +186,9 @@ class Core {
   bool may_hear(const Packet& packet);
   void remember_again();
   void on_forgot(const Packet& told);
+  void note_lost_entries();
+  bool may_readmit(NodeId node) const;
+  void readmit(const ReadQueue::Read& confirmed);
 
   // reads.cpp
   void on_read(const Packet& request);

@@ -4,9 +4,9 @@
 
 namespace ouro::raft {
 
-bool ReadQueue::add(std::uint64_t id, NodeId from) {
+bool ReadQueue::add(std::uint64_t id, NodeId from, bool readmits) {
   if (waiting_.size() >= reads_max) return false;
-  waiting_.push_back({id, from});
+  waiting_.push_back({id, from, 0, readmits});
   return true;
 }
 

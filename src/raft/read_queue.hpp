@@ -17,11 +17,12 @@ class ReadQueue {
     std::uint64_t id;
     NodeId from;  ///< Who asked.
     Index index = 0;
+    bool readmits = false;  ///< No read: `from` forgot its promises, and `id` is its number.
   };
   static constexpr std::size_t reads_max = 4096;
 
   /// False if too many wait.
-  bool add(std::uint64_t id, NodeId from);
+  bool add(std::uint64_t id, NodeId from, bool readmits = false);
   /// Begins a round if none is under way and somebody waits: all of them shall see `commit`.
   bool begin_round(Index commit);
   /// The newest round that was begun, which heartbeats carry; 0: none.

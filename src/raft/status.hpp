@@ -34,6 +34,7 @@ struct GroupStatus {
   /// well.
   std::string problem;
   bool stopped = false;
+  bool forgot = false;  ///< This node has lost what it promised, and waits to be readmitted.
 };
 
 }  // namespace ouro::raft

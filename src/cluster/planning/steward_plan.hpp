@@ -27,4 +27,8 @@ std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists);
 std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
                                       const std::map<NodeId, Epoch>& applied);
 
+/// Whether the running change gives arcs to a joiner that was declared lost, and can be rolled
+/// back. Completing it would leave those arcs a replica short.
+bool should_roll_back(const State& state);
+
 }  // namespace ouro::cluster

@@ -12,17 +12,38 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::cluster {
+
+/// How fast a node moves arcs while clients leave it room, in bytes per second over all its loops.
+struct TransferRate {
+  std::uint64_t initial = 0;  ///< The throttle starts here,
+  std::uint64_t limit = 0;    ///< and rises to this.
+
+  bool operator==(const TransferRate&) const = default;
+};
 
 /// What is known besides the state. None of it is in the hash but through the owners it leads to.
 struct PlanKnowledge {
   /// By n: the bytes of one replica of each arc. Absent or short: taken as 0.
   std::map<unsigned, std::vector<std::uint64_t>> sizes;
   std::set<NodeId> silent;             ///< Members that do not seem to be alive.
-  std::uint64_t bytes_per_second = 0;  ///< At which a node takes arcs in; 0: as fast as it goes.
+  std::uint64_t bytes_per_second = 0;  ///< Of a node that is not in `rates`; 0: unknown.
+  std::map<NodeId, TransferRate> rates = {};
+  /// By n, like `sizes`: what the throttle charges for each arc's keys on top of their bytes.
+  std::map<unsigned, std::vector<std::uint64_t>> overheads = {};
 };
+
+/// What a node has to move, in bytes as the throttle counts them.
+using TransferCosts = std::map<NodeId, std::uint64_t>;
+/// Charges the copy of one replica of an arc to both ends.
+void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned n, ring::Arc arc,
+                  std::pair<NodeId, NodeId> from_to);
+/// How long the slowest node takes. Nothing if sizes or rates are unknown.
+std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
+                                              const PlanKnowledge& knowledge);
 
 /// What one arc's move takes.
 struct PlannedArc {

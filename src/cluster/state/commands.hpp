@@ -38,6 +38,8 @@ struct Join {
 struct Register {
   NodeId node{};
   Registration registration;
+  /// Identity::earlier_boots. Needs feature level 2 unless it is empty.
+  std::vector<Boot> earlier_boots = {};
 };
 
 struct StageLeave {

@@ -110,7 +110,7 @@ Result<Boot> begin_joining(engine::Db& meta, engine::TableId system) {
 }
 
 Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64_t cluster,
-                           NodeId node) {
+                           NodeId node, std::optional<std::uint64_t>) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
   if (!*stored) return Error{ErrorCode::not_found, "the data directory belongs to no node yet"};

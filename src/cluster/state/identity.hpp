@@ -21,6 +21,9 @@ struct Identity {
   /// too, so that a directory that lost one of the two is not taken for whole.
   std::uint64_t instance = 0;
   Boot boot = 0;  ///< 0 before the first start; another for every run.
+  /// The latest boots of this directory, ascending, this run's included; see is_superseded().
+  /// Set by begin_run(), and empty at feature level 1.
+  std::vector<Boot> earlier_boots = {};
 };
 
 /// What the directory says, or nothing on its first start.
@@ -36,13 +39,17 @@ Result<Boot> begin_joining(engine::Db& meta, engine::TableId system);
 /// Begins a run: takes the next boot number and makes it durable before it returns, so that no dot
 /// of an earlier run is ever minted again. Errors: not_found if the directory has no identity;
 /// denied if it belongs to another cluster than `cluster` or another node than `node` (where these
-/// are not 0), or if an earlier run was refused for good.
+/// are not 0), or if an earlier run was refused for good. With `wall_us`, which needs feature
+/// level 2, the number follows the clock (boot_numbers.hpp).
 Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64_t cluster,
-                           NodeId node);
+                           NodeId node, std::optional<std::uint64_t> wall_us = {});
 
 /// What to commit when the cluster refuses a run for good, for the directory is a copy or an old
 /// state: its next runs would have greater boot numbers, and be let in some day.
 engine::Batch refusal(engine::TableId system, std::string why);
+
+/// Undoes refusal(), for the forced recovery of a cluster from backups.
+Status forget_refusal(engine::Db& meta, engine::TableId system);
 
 /// Leaves out the next `count` boot numbers: some run may have had them of which this directory
 /// knows nothing any more.

@@ -18,13 +18,18 @@ namespace ouro::kv {
 
 /// The dots first .. last (both included) of one actor. 1 <= first <= last <= counter_max. Or, with
 /// first = 0 and last = counter_max, a closed beginning: all dots of the node's boots up to and
-/// including this one, so that thousands of runs that ended take no more room than one.
+/// including this one, so that thousands of runs that ended take no more room than one. A closed
+/// interval with `since` covers only the boots from that one on: boot numbers that follow the clock
+/// leave gaps too long to list (cluster/state/boot_numbers.hpp).
 struct Interval {
   Actor actor;
   std::uint64_t first = 0;
   std::uint64_t last = 0;
+  Boot since = 0;  ///< First boot of a closed interval; 0 in all others.
 
   bool closed() const noexcept { return first == 0; }
+  /// The earliest actor of which the interval has dots.
+  Actor first_actor() const noexcept { return closed() ? Actor{actor.node, since} : actor; }
 
   auto operator<=>(const Interval&) const = default;
 };
@@ -51,7 +56,8 @@ class DotSet {
   void add_closed(const Actor& last);
   void subtract(const DotSet& other);
   /// What is here and not in `other`. (Where that leaves more than 65,536 boots of a closed
-  /// beginning it keeps all of that beginning: more than is right, but no unbounded work.)
+  /// beginning, and feature level 1 has no form for them, it keeps all of that beginning: more than
+  /// is right, but no unbounded work.)
   DotSet difference(const DotSet& other) const;
   DotSet intersection(const DotSet& other) const;  ///< What is in both.
 

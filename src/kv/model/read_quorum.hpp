@@ -49,6 +49,14 @@ class ReadQuorum {
   /// The node will not answer; or, after its digest, will not give its data.
   void add_failure(NodeId node);
 
+  /// The node may have lost writes that it acknowledged. A read that needs it to make up `pr`
+  /// waits until every primary has answered or failed. Call before adding the node's answer.
+  void mark_unconfirmed(NodeId node);
+  /// The primaries that the read waits for because of mark_unconfirmed().
+  std::vector<NodeId> witnesses() const;
+  /// Ends that wait: the remaining witnesses are down or too slow.
+  void skip_witnesses() { skip_witnesses_ = true; }
+
   ReadState state() const;
 
   /// In state need_data: of whom the full object is needed; one per distinct digest, the local one
@@ -79,6 +87,7 @@ class ReadQuorum {
   struct Reply {
     ReadReplica replica;
     Progress progress = Progress::asked;
+    bool unconfirmed = false;
     bool counts = true;            // towards r
     std::uint64_t digest = 0;      // of its answer
     std::optional<Object> object;  // of those that sent data
@@ -106,6 +115,7 @@ class ReadQuorum {
   DotSet context_;
   std::uint64_t merged_digest_ = 0;
   bool any_known_ = false;
+  bool skip_witnesses_ = false;
 };
 
 }  // namespace ouro::kv

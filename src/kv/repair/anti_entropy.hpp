@@ -59,6 +59,8 @@ class AntiEntropy {
   explicit AntiEntropy(Parts parts);
   ~AntiEntropy();
 
+  /// Marks every arc as not caught up with any co-owner. Once, before the node answers reads.
+  void begin_catch_up();
   void start();
   /// Waits for what is under way, once the receiver was told to end.
   Task<void> close();
@@ -87,6 +89,8 @@ class AntiEntropy {
 
   /// On any thread.
   const Lag& lag() const { return lag_; }
+  /// The co-owners with which each arc has not caught up since begin_catch_up(). On any thread.
+  const Lag& startup_lag() const { return startup_lag_; }
 
  private:
   struct Owners {
@@ -101,6 +105,7 @@ class AntiEntropy {
   };
 
   Task<void> run();
+  bool catching_up() const;
   void look_at_ring();
   void compare_all();
   Task<void> compare(NodeId peer, std::vector<ArcId> arcs);
@@ -135,6 +140,7 @@ class AntiEntropy {
   std::map<NodeId, std::vector<ArcId>> shared_;
   std::map<ArcId, ArcLedger> ledgers_;
   Lag lag_;
+  Lag startup_lag_;
   LogRetention retention_;
   std::map<NodeId, std::size_t> turn_;  // where the next comparison with a peer begins
   std::set<NodeId> comparing_;

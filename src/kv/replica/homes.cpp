@@ -48,6 +48,11 @@ bool Homes::behind(ArcId arc, const std::function<bool(NodeId)>& reachable) cons
   return lag != nullptr && lag->behind(arc, reachable);
 }
 
+bool Homes::unconfirmed(ArcId arc) const {
+  const Lag* const lag = home(arc).startup_lag;
+  return lag != nullptr && lag->behind(arc, [](NodeId) { return true; });
+}
+
 Task<Status> Homes::expire(ArcId arc, std::string data_key, WallTime now) {
   return at_home(arc, home(arc).store->expire(arc, std::move(data_key), now));
 }

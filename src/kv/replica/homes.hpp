@@ -22,6 +22,7 @@ class Homes {
     Loop* loop;
     HomeStore* store;
     const Lag* lag = nullptr;
+    const Lag* startup_lag = nullptr;
   };
   /// `homes[i]` holds the arcs that `map` gives to loop i; `here` is the caller's own, or nowhere.
   static constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
@@ -40,6 +41,9 @@ class Homes {
   std::size_t loop_of(ArcId arc) const { return map_.loop_of(arc); }
   /// Lag::behind(). False where there is no anti-entropy.
   bool behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const;
+  /// Whether the arc has a co-owner with which this node has not caught up since it started. Until
+  /// then the replica may lack writes that it acknowledged, if its disk was rolled back.
+  bool unconfirmed(ArcId arc) const;
   Task<Status> expire(ArcId arc, std::string data_key, WallTime now);
   Task<Status> forget_clock(ArcId arc);
   /// All arcs of which this node has something.

@@ -66,4 +66,12 @@ bool Lag::behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const 
   return found != peers->end() && std::ranges::any_of(found->second, reachable);
 }
 
+bool Lag::any_behind(const std::function<bool(NodeId)>& reachable) const {
+  if (!any_) return false;
+  const auto peers = published_.read();
+  return peers.get() != nullptr && std::ranges::any_of(*peers, [&](const auto& arc) {
+           return std::ranges::any_of(arc.second, reachable);
+         });
+}
+
 }  // namespace ouro::kv

@@ -45,6 +45,8 @@ class Lag {
   /// May somebody who can be reached have taken writes of the arc, while this node was away, that
   /// are not here yet?
   bool behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const;
+  /// Whether behind() is true of any arc.
+  bool any_behind(const std::function<bool(NodeId)>& reachable) const;
 
  private:
   using Peers = std::map<ArcId, std::vector<NodeId>>;

@@ -80,12 +80,12 @@ DotSet ArcLedger::common(DotSet mine, std::span<const NodeId> others) const {
   return mine;
 }
 
-NodeId ArcLedger::source(Instant now, Duration grace,
-                         const std::function<bool(NodeId)>& reachable) const {
+NodeId ArcLedger::source(Instant now, Duration grace, const std::function<bool(NodeId)>& reachable,
+                         Duration closing) const {
   NodeId best{};
   std::tuple<Duration, bool, std::uint64_t> best_rank;
   for (const auto& [node, record] : peers) {
-    const bool lost = record.closed.age(now) >= closing_time;
+    const bool lost = record.closed.age(now) >= closing;
     const bool due = !record.here.empty() && (record.urgent || record.here.age(now) >= grace);
     if (!due && !lost) continue;
     // Whoever is away would keep this node from what the others have.

@@ -85,8 +85,9 @@ struct ArcLedger {
   /// Whom to fetch from now, of those who are there: the one with most that is missing here, and
   /// whose dot log can name it if there is such a one; those with whom it failed last of all, the
   /// latest failure behind the others. Nothing (node 0) while all may still come by itself within
-  /// `grace`.
-  NodeId source(Instant now, Duration grace, const std::function<bool(NodeId)>& reachable) const;
+  /// `grace`, or closed boots within `closing`.
+  NodeId source(Instant now, Duration grace, const std::function<bool(NodeId)>& reachable,
+                Duration closing = closing_time) const;
 };
 
 }  // namespace ouro::kv

@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "cluster/state/state.hpp"
+#include "kv/flow/governor.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/model/strict_reader.hpp"
 #include "kv/storage/tables.hpp"
@@ -20,6 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration good_for = 30s;
+constexpr Duration fresh_for = 1s;
 /// All arcs of a node together.
 constexpr std::size_t sample_all = std::size_t{32} << 20;
 constexpr std::size_t sample_min = std::size_t{4} << 10;
@@ -28,6 +30,7 @@ constexpr std::size_t sample_max = std::size_t{256} << 10;
 constexpr std::size_t tokens_min = 16;
 constexpr ring::Arc arcs_at_once = 16;
 constexpr std::uint8_t format = 1;
+constexpr std::uint8_t report_format = 2;
 constexpr std::uint64_t sizes_max = cluster::StateLimits::digests;
 constexpr std::uint64_t number_max = std::numeric_limits<std::uint32_t>::max();
 
@@ -41,14 +44,56 @@ Error malformed() {
   return {ErrorCode::corruption, "a peer's sizes of arcs do not decode: is it of another version?"};
 }
 
+void put_sizes(std::string& body, const SizeByArc& sizes) {
+  put_varint(body, sizes.size());
+  for (const auto& [arc, bytes] : sizes) {
+    body.push_back(static_cast<char>(arc_kind(arc)));
+    put_varint(body, arc_number(arc));
+    put_varint(body, bytes);
+  }
+}
+
+SizeByArc read_sizes(Reader& reader, StrictReader& strict) {
+  SizeByArc sizes;
+  const std::uint64_t count = strict.number(sizes_max);
+  for (std::uint64_t i = 0; i < count && strict.ok(); ++i) {
+    const auto kind = reader.fixed<std::uint8_t>();
+    const auto arc = arc_id(kind, static_cast<std::uint32_t>(strict.number(number_max)));
+    const std::uint64_t size = strict.number(std::numeric_limits<std::uint64_t>::max());
+    if (arc)
+      sizes[*arc] = size;
+    else
+      strict.refuse();
+  }
+  return sizes;
+}
+
+Message sizes_reply(std::uint8_t version, std::string body) {
+  Message message;
+  message.kind = static_cast<std::uint16_t>(SizesKind::sizes_reply);
+  message.meta.push_back(static_cast<char>(version));
+  message.attachment.emplace_back(std::move(body));
+  return message;
+}
+
+void keep_largest(std::map<unsigned, std::vector<std::uint64_t>>& all, const SizeByArc& sizes,
+                  std::uint32_t arc_count, std::uint64_t factor) {
+  for (const auto& [arc, size] : sizes) {
+    if (arc.arc_count() != arc_count) continue;
+    std::vector<std::uint64_t>& of_n = all[arc.n];
+    of_n.resize(arc_count);
+    of_n[arc.arc] = std::max(of_n[arc.arc], size * factor);
+  }
+}
+
 }  // namespace
 
 Status add_size(SizeByArc& sizes, engine::Db& db, const cluster::View& view, ring::Arc arc,
-                std::size_t sample) {
+                std::size_t sample, SizeByArc* keys) {
   const std::uint32_t arc_count = view.ring().arc_count();
   const ring::Token first = ring::first_token(arc, arc_count);
   const auto rows = db.scan(data_table, arc_range({arc, 1, arc_count}));
-  SizeByArc read;
+  SizeByArc read, counted;
   std::size_t bytes = 0, tokens = 0;
   ring::Token last = first;
   bool cut = false;
@@ -62,13 +107,19 @@ Status add_size(SizeByArc& sizes, engine::Db& db, const cluster::View& view, rin
     tokens += next;
     last = key->token;
     const std::size_t size = rows->key().size() + rows->value().size();
-    read[{arc, family_of(view, *key), arc_count}] += size;
+    const ArcId id{arc, family_of(view, *key), arc_count};
+    read[id] += size;
+    ++counted[id];
     bytes += size;
   }
   if (const Status status = rows->status(); !status) return status;
   const ring::Token width = std::numeric_limits<ring::Token>::max() / arc_count;
-  for (const auto& [id, size] : read)
-    sizes[id] += cut && tokens >= tokens_min ? scaled(size, last - first, width) : size;
+  const auto whole = [&](std::uint64_t part) {
+    return cut && tokens >= tokens_min ? scaled(part, last - first, width) : part;
+  };
+  for (const auto& [id, size] : read) sizes[id] += whole(size);
+  if (keys != nullptr)
+    for (const auto& [id, count] : counted) (*keys)[id] += whole(count);
   return {};
 }
 
@@ -78,40 +129,51 @@ Message encode_sizes_request() {
   return message;
 }
 
-Message encode(const SizeByArc& sizes) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(SizesKind::sizes_reply);
-  message.meta.push_back(static_cast<char>(format));
-  std::string body;
-  put_varint(body, sizes.size());
-  for (const auto& [arc, bytes] : sizes) {
-    body.push_back(static_cast<char>(arc_kind(arc)));
-    put_varint(body, arc_number(arc));
-    put_varint(body, bytes);
-  }
-  message.attachment.emplace_back(std::move(body));
+Message encode_report_request(bool fresh) {
+  Message message = encode_sizes_request();
+  message.meta = {static_cast<char>(report_format), static_cast<char>(fresh)};
   return message;
 }
 
-Result<SizeByArc> decode_sizes(const Message& message) {
+Message encode(const SizeByArc& sizes) {
+  std::string body;
+  put_sizes(body, sizes);
+  return sizes_reply(format, std::move(body));
+}
+
+Message encode(const SizeReport& report) {
+  std::string body;
+  put_sizes(body, report.bytes);
+  put_sizes(body, report.keys);
+  put_varint(body, report.rate.initial);
+  put_varint(body, report.rate.limit);
+  return sizes_reply(report_format, std::move(body));
+}
+
+Result<SizeReport> decode_report(const Message& message) {
   const bool is_reply = message.kind == static_cast<std::uint16_t>(SizesKind::sizes_reply) &&
-                        message.meta == std::string(1, static_cast<char>(format)) &&
-                        message.attachment.size() == 1;
+                        message.meta.size() == 1 && message.attachment.size() == 1;
   if (!is_reply) return malformed();
+  const auto version = static_cast<std::uint8_t>(message.meta[0]);
+  if (version != format && version != report_format) return malformed();
   const std::string_view bytes = message.attachment.front();
   Reader reader(bytes);
   StrictReader strict(reader);
-  SizeByArc sizes;
-  const std::uint64_t count = strict.number(sizes_max);
-  for (std::uint64_t i = 0; i < count && strict.ok(); ++i) {
-    const auto kind = reader.fixed<std::uint8_t>();
-    const auto arc = arc_id(kind, static_cast<std::uint32_t>(strict.number(number_max)));
-    const std::uint64_t size = strict.number(std::numeric_limits<std::uint64_t>::max());
-    if (!arc) return malformed();
-    sizes[*arc] = size;
+  SizeReport report;
+  report.bytes = read_sizes(reader, strict);
+  if (version == report_format) {
+    report.keys = read_sizes(reader, strict);
+    report.rate.initial = strict.number(std::numeric_limits<std::uint64_t>::max());
+    report.rate.limit = strict.number(std::numeric_limits<std::uint64_t>::max());
   }
   if (!strict.ok() || !reader.finished()) return malformed();
-  return sizes;
+  return report;
+}
+
+Result<SizeByArc> decode_sizes(const Message& message) {
+  Result<SizeReport> report = decode_report(message);
+  if (!report) return report.error();
+  return std::move(report->bytes);
 }
 
 ArcSizes::ArcSizes(Parts parts)
@@ -119,41 +181,47 @@ ArcSizes::ArcSizes(Parts parts)
 
 Task<void> ArcSizes::close() { return nursery_.close(); }
 
-Task<Message> ArcSizes::answer() {
-  const SizeByArc sizes = co_await own();
-  co_return encode(sizes);
+Task<Message> ArcSizes::answer(Message request) {
+  const bool whole = request.meta.size() >= 2 && request.meta[0] == report_format;
+  const bool fresh = whole && request.meta[1] != 0;
+  const SizeReport report = co_await own(fresh);
+  co_return whole ? encode(report) : encode(report.bytes);
 }
 
-Task<SizeByArc> ArcSizes::own() {
+Task<SizeReport> ArcSizes::own(bool fresh) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (!view) co_return SizeByArc();  // it joins, and others know of it first
+  if (!view) co_return known_;  // it joins, and others know of it first
   const std::uint32_t arc_count = view->ring().arc_count();
   const Instant now = parts_.loop.clock().now();
-  if (arc_count_ == arc_count && now - measured_ < good_for) co_return known_;
+  if (arc_count_ == arc_count && now - measured_ < (fresh ? fresh_for : good_for)) co_return known_;
   const std::size_t sample =
       std::clamp<std::size_t>(sample_all / arc_count, sample_min, sample_max);
-  SizeByArc sizes;
+  SizeReport report;
+  report.rate = known_.rate;
   for (ring::Arc from = 0; from < arc_count; from += arcs_at_once) {
-    auto work = [&db = parts_.db, view, from, arc_count, sample]() -> Result<SizeByArc> {
-      SizeByArc some;
+    auto work = [&db = parts_.db, view, from, arc_count, sample]() -> Result<SizeReport> {
+      SizeReport some;
       for (ring::Arc arc = from; arc < std::min(arc_count, from + arcs_at_once); ++arc)
-        if (const Status added = add_size(some, db, *view, arc, sample); !added)
+        if (const Status added = add_size(some.bytes, db, *view, arc, sample, &some.keys); !added)
           return added.error();
       return some;
     };
-    auto measuring = on_lane<SizeByArc>(parts_.lane, std::move(work));
-    Result<SizeByArc> some = co_await std::move(measuring);
-    if (!some) co_return sizes;  // the disk fails, and says so elsewhere
-    sizes.merge(*some);
+    auto measuring = on_lane<SizeReport>(parts_.lane, std::move(work));
+    Result<SizeReport> some = co_await std::move(measuring);
+    if (!some) co_return report;  // the disk fails, and says so elsewhere
+    report.bytes.merge(some->bytes);
+    report.keys.merge(some->keys);
   }
-  known_ = sizes;
+  known_.bytes = std::move(report.bytes);
+  known_.keys = std::move(report.keys);
   arc_count_ = arc_count;
-  measured_ = now;
-  co_return sizes;
+  // From the end: a measurement that took too long for one plan serves the next.
+  measured_ = parts_.loop.clock().now();
+  co_return known_;
 }
 
 Task<void> ArcSizes::renew() {
-  static_cast<void>(co_await own());
+  static_cast<void>(co_await own(false));
   renewing_ = false;
 }
 
@@ -164,44 +232,43 @@ std::optional<SizeByArc> ArcSizes::latest() {
     nursery_.spawn(renew());
   }
   if (arc_count_ == 0) return std::nullopt;
-  return known_;
+  return known_.bytes;
 }
 
 /// Of a node that does not answer well nothing is known: others have the same arcs.
-Task<void> ArcSizes::ask(NodeId node, Instant deadline, std::shared_ptr<Inbox<SizeByArc>> answers) {
-  SizeByArc sizes;
+Task<void> ArcSizes::ask(NodeId node, bool fresh, Instant deadline,
+                         std::shared_ptr<Reports> answers) {
+  SizeReport report;
   if (node == parts_.self) {
-    sizes = co_await own();
+    report = co_await own(fresh);
   } else {
-    Message request = encode_sizes_request();
+    Message request = encode_report_request(fresh);
     const auto reply =
         co_await parts_.loop.peers().call(node, PeerLane::control, std::move(request), deadline);
-    Result<SizeByArc> told = reply ? decode_sizes(*reply) : Result<SizeByArc>(reply.error());
-    if (told) sizes = std::move(*told);
+    Result<SizeReport> told = reply ? decode_report(*reply) : Result<SizeReport>(reply.error());
+    if (told) report = std::move(*told);
   }
-  answers->send(std::move(sizes));
+  answers->send({node, std::move(report)});
 }
 
-Task<std::map<unsigned, std::vector<std::uint64_t>>> ArcSizes::of_cluster(Instant deadline) {
+Task<cluster::PlanKnowledge> ArcSizes::of_cluster(Instant deadline, bool fresh) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const std::uint32_t arc_count = view->ring().arc_count();
-  std::map<unsigned, std::vector<std::uint64_t>> all;
-  const auto answers = std::make_shared<Inbox<SizeByArc>>(parts_.loop.clock());
+  cluster::PlanKnowledge all;
+  const auto answers = std::make_shared<Reports>(parts_.loop.clock());
   std::size_t asked = 0;
   for (const cluster::Node& node : view->nodes()) {
     if (node.id != parts_.self && !parts_.loop.peers().reachable(node.id)) continue;
     ++asked;
-    nursery_.spawn(ask(node.id, deadline, answers));
+    nursery_.spawn(ask(node.id, fresh, deadline, answers));
   }
   for (; asked > 0; --asked) {
-    const std::optional<SizeByArc> sizes = co_await answers->next(deadline);
-    if (!sizes) break;
-    for (const auto& [arc, bytes] : *sizes) {
-      if (arc.arc_count() != arc_count) continue;
-      std::vector<std::uint64_t>& of_n = all[arc.n];
-      of_n.resize(arc_count);
-      of_n[arc.arc] = std::max(of_n[arc.arc], bytes);
-    }
+    const auto answer = co_await answers->next(deadline);
+    if (!answer) break;
+    const SizeReport& report = answer->second;
+    keep_largest(all.sizes, report.bytes, arc_count, 1);
+    keep_largest(all.overheads, report.keys, arc_count, Governor::item_cost);
+    if (report.rate.limit != 0) all.rates[answer->first] = report.rate;
   }
   co_return all;
 }

@@ -7,6 +7,7 @@
 #include "base/lane.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/model/storage_key.hpp"
@@ -21,6 +22,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace ouro {
@@ -34,14 +36,28 @@ namespace ouro::kv {
 using SizeByArc = std::map<ArcId, std::uint64_t>;
 
 /// Adds what `db` has of the arc, reading about `sample` bytes at most. Blocking.
+/// `keys`, unless null, gets the number of keys in the same way.
 Status add_size(SizeByArc& sizes, engine::Db& db, const cluster::View& view, ring::Arc arc,
-                std::size_t sample);
+                std::size_t sample, SizeByArc* keys = nullptr);
+
+/// What one node contributes to a plan's estimate.
+struct SizeReport {
+  SizeByArc bytes;
+  SizeByArc keys;              ///< Empty in the reply of feature level 1.
+  cluster::TransferRate rate;  ///< 0 in the reply of feature level 1.
+};
 
 /// Message::kind. For ever.
 enum class SizesKind : std::uint16_t { sizes = 152, sizes_reply = 153 };
 Message encode_sizes_request();
 Message encode(const SizeByArc& sizes);
 Result<SizeByArc> decode_sizes(const Message& message);
+/// Asks for a whole SizeReport. Older releases ignore that and reply with sizes alone. `fresh`:
+/// the node measures again unless it just has.
+Message encode_report_request(bool fresh);
+Message encode(const SizeReport& report);
+/// Accepts both forms of the reply.
+Result<SizeReport> decode_report(const Message& message);
 
 /// Measures this node's arcs when asked, and remembers the answer for half a minute. For use on one
 /// loop. Borrows its parts.
@@ -60,22 +76,26 @@ class ArcSizes {
   static bool takes(std::uint16_t kind) {
     return kind == static_cast<std::uint16_t>(SizesKind::sizes);
   }
-  Task<Message> answer();
+  Task<Message> answer(Message request = {});
+  void set_rate(cluster::TransferRate rate) { known_.rate = rate; }
 
   /// What was measured last; nothing before the first time. Does not wait: what is old is measured
   /// anew for whoever asks next.
   std::optional<SizeByArc> latest();
 
-  /// By family and arc, of all nodes that answer before the deadline: the largest replica of each.
-  Task<std::map<unsigned, std::vector<std::uint64_t>>> of_cluster(Instant deadline);
+  /// Sizes, key counts and rates of all nodes that answer before the deadline; of each arc the
+  /// largest replica. `fresh` as in encode_report_request().
+  Task<cluster::PlanKnowledge> of_cluster(Instant deadline, bool fresh);
 
  private:
-  Task<SizeByArc> own();
+  using Reports = Inbox<std::pair<NodeId, SizeReport>>;
+
+  Task<SizeReport> own(bool fresh);
   Task<void> renew();
-  Task<void> ask(NodeId node, Instant deadline, std::shared_ptr<Inbox<SizeByArc>> answers);
+  Task<void> ask(NodeId node, bool fresh, Instant deadline, std::shared_ptr<Reports> answers);
 
   Parts parts_;
-  SizeByArc known_;
+  SizeReport known_;
   std::uint32_t arc_count_ = 0;  // of which they are
   Instant measured_{};
   bool renewing_ = false;

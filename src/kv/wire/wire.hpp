@@ -69,6 +69,7 @@ struct FetchAnswer {
   std::uint64_t digest = 0;
   DotSet context;
   std::optional<Object> object;  ///< Absent if only the digest was asked for.
+  bool unconfirmed = false;      ///< See Homes::unconfirmed().
 };
 
 /// `trace` of an order is not encoded: each replica is told of another span, by this.

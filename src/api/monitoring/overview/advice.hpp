@@ -4,7 +4,9 @@
 // line and the alerts all tell these.
 #pragma once
 
+#include "api/http/node_fault.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "cluster/planning/bucket_quorums.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstdint>
@@ -35,6 +37,8 @@ struct NodeSituation {
   std::string storage_problem{};          ///< Why its engine takes no writes.
   std::optional<Duration> clock_ahead{};  ///< Of this node's clock; negative: behind.
   double load = 1;                        ///< Its arcs, as a share of what its weight deserves.
+  bool lost = false;                      ///< Declared lost, and not removed yet.
+  std::vector<NodeFault> faults{};        ///< As the node reports them.
 };
 
 struct Situation {
@@ -44,10 +48,14 @@ struct Situation {
   std::uint64_t hints = 0;
   Duration oldest_hint{};
   bool hints_paused = false;
-  std::uint64_t dropped_hints = 0;  ///< Within the last minutes.
-  std::size_t staged = 0;           ///< Actions that wait for a plan.
-  bool changing = false;            ///< A change of topology runs.
-  bool has_leader = true;           ///< Of the metadata.
+  std::uint64_t dropped_hints = 0;              ///< Within the last minutes.
+  std::size_t staged = 0;                       ///< Actions that wait for a plan.
+  bool changing = false;                        ///< A change of topology runs.
+  bool has_leader = true;                       ///< Of the metadata.
+  bool change_stuck = false;                    ///< The change cannot end unless it is aborted.
+  std::vector<std::string> change_waits_for{};  ///< Nodes that are to receive arcs and are down.
+  cluster::UnmetQuorums oversized_quorums{};    ///< Larger than the number of replicas.
+  cluster::UnmetQuorums unreachable_quorums{};  ///< Larger than the number that are up.
 };
 
 /// The most urgent first.

@@ -1,6 +1,7 @@
 // What can a node read off itself, from any of its threads?
 #pragma once
 
+#include "api/http/node_fault.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
@@ -32,6 +33,8 @@ struct Instruments {
   // Of each data loop:
   std::vector<const kv::Statistics*> statistics{};
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
+  /// What the node has found wrong with itself. Any thread; may be empty.
+  std::function<std::vector<NodeFault>()> faults{};
 };
 
 }  // namespace ouro::api

@@ -1,6 +1,7 @@
 // How is this node?
 #pragma once
 
+#include "api/http/node_fault.hpp"
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/readings.hpp"
 #include "runtime/resources.hpp"
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ouro::api {
 
@@ -36,7 +38,8 @@ struct Vitals {
   std::uint64_t transfers = 0;      ///< Arcs on their way to this node,
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
-  Row row;                          ///< The same for the history and its charts.
+  std::vector<NodeFault> faults;
+  Row row;  ///< The same for the history and its charts.
 };
 
 }  // namespace ouro::api

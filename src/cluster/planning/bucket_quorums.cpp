@@ -1,0 +1,1 @@
+#include "cluster/planning/bucket_quorums.hpp"

@@ -1,0 +1,1 @@
+#include "cluster/planning/topology_plan.hpp"

@@ -1,0 +1,1 @@
+#include "node/readiness.hpp"

@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 namespace ouro::net {
 namespace {
@@ -34,6 +35,11 @@ Task<Status> start_control(PeerTransport& transport, PeerIdentity identity) {
 Task<Result<std::uint16_t>> start_data(PeerTransport& transport, PeerIdentity identity,
                                        PeerListen where) {
   co_return transport.start(identity, where);
+}
+
+Task<void> rename_transport(PeerTransport& transport, PeerIdentity identity) {
+  transport.set_identity(identity);
+  co_return;
 }
 
 Task<void> turn_away(PeerTransport& transport) {
@@ -87,6 +93,12 @@ Result<std::uint16_t> IoWorld::listen(const PeerIdentity& identity, const std::s
 }
 
 Task<Status> IoWorld::start_peers(PeerIdentity identity) {
+  if (std::exchange(peers_started_, true)) {
+    co_await on_executor(control_->executor(), rename_transport(control_transport(), identity));
+    for (const std::unique_ptr<IoLoop>& loop : loops_)
+      co_await on_executor(loop->executor(), rename_transport(loop->transport(), identity));
+    co_return Status();
+  }
   Task<Status> control =
       on_executor(control_->executor(), start_control(control_transport(), identity));
   co_await std::move(control);

@@ -63,6 +63,7 @@ class IoWorld final : public World {
   PosixFileSystem files_;
   const std::string peer_host_;
   std::uint16_t peer_port_;
+  bool peers_started_ = false;
   std::unique_ptr<IoLoop> control_;  // outlives the loops that hand connections over to it
   std::vector<std::unique_ptr<IoLoop>> loops_;
 };

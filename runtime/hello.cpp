@@ -29,6 +29,7 @@ Hello refusal(const PeerIdentity& own, PeerLane lane) {
 
 Status check_caller(const PeerIdentity& own, const Hello& caller) {
   if (is_stranger(caller)) return {};
+  if (own.cluster == 0) return Error{ErrorCode::denied, "this node belongs to no cluster yet"};
   if (caller.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(caller.node) + " belongs to cluster " +
                                         std::to_string(caller.cluster) + ", this node to cluster " +

@@ -16,6 +16,10 @@
 
 namespace ouro {
 
+/// The identity of a process that listens before it belongs to a cluster. Only strangers can
+/// connect to it. Its node id is never given to a member.
+constexpr PeerIdentity unadmitted_identity{0, NodeId{0xffffffff}, 0};
+
 /// What a node says of itself. Without an identity (cluster and node 0) it is a stranger's.
 Hello hello_of(const PeerIdentity& own, PeerLane lane);
 bool is_stranger(const Hello& hello);

@@ -38,8 +38,8 @@ class World {
   /// consensus, metadata. What peers ask on PeerLane::control is read and answered here.
   virtual Loop& control() = 0;
 
-  /// Settles who this process is, on all loops: from then on they accept peers and dial them. Once,
-  /// awaited on any loop. Error busy when somebody else listens at this node's address.
+  /// Settles who this process is, on all loops: from then on they accept peers and dial them. On
+  /// any loop. A later call renames it for new connections. Error busy if its address is in use.
   virtual Task<Status> start_peers(PeerIdentity identity) = 0;
 
   /// A new lane for blocking work; `name` (at most 15 characters) shows in debuggers.

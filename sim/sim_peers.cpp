@@ -62,7 +62,7 @@ void SimPeers::detach() {
 }
 
 void SimPeers::start(const PeerIdentity& identity) {
-  check(!started() && identity.node != NodeId{0} && identity.cluster != 0);
+  check(identity.node != NodeId{0});
   end_.identity = identity;
   peers_.erase(identity.node);
   end_.network.listen(end_.endpoint, accepts_);

@@ -34,7 +34,7 @@ class SimPeers final : public Peers, private Endpoint {
   SimPeers& operator=(const SimPeers&) = delete;
   ~SimPeers() override;
 
-  /// Takes a name, begins to listen and to dial. Once.
+  /// Takes a name, begins to listen and to dial. A later call renames it for new connections.
   void start(const PeerIdentity& identity);
 
   Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,

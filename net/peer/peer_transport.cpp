@@ -216,6 +216,10 @@ void PeerTransport::start(const PeerIdentity& identity) {
   impl_->begin(identity);
 }
 
+void PeerTransport::set_identity(const PeerIdentity& identity) {
+  impl_->context.identity = identity;
+}
+
 void PeerTransport::hand_control_to(PeerTransport& control) {
   // The server is looked at on its own loop only.
   impl_->context.hand_over = [executor = control.impl_->context.executor,

@@ -32,6 +32,8 @@ class PeerTransport final : public Peers {
   Result<std::uint16_t> start(const PeerIdentity& identity, const PeerListen& where);
   /// The same without listening: others hand connections over to this one.
   void start(const PeerIdentity& identity);
+  /// After start(): the identity that later connections use. Open connections stay.
+  void set_identity(const PeerIdentity& identity);
 
   /// Before start(): what peers open on the control lane goes to `control`, as soon as their Hello
   /// was read. The executor of `control` outlives that of this one.

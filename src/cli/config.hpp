@@ -43,7 +43,9 @@ struct Config {
   /// Of a node that no [[node]] table describes; the id is 0, an empty name is chosen by the
   /// cluster, an empty host is the address that is bound.
   cluster::Node alone = default_node();
-  std::vector<PeerPlace> join;  ///< Members to ask to be let in.
+  std::vector<PeerPlace> join;               ///< Members to ask to be let in.
+  std::optional<unsigned> bootstrap_expect;  ///< Found a cluster of this many nodes from `join`.
+  bool require_all_founders = false;         ///< Of the [[node]] tables, instead of a majority.
   std::string data_dir = "./ouro-data";
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.
   /// By which clients call it, besides its address and its host; "*": any.

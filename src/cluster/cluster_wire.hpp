@@ -43,6 +43,7 @@ struct Welcome {
   std::vector<PeerAddress> members;  ///< Whom it may talk to.
   NodeId next_node{};                ///< Ids below it were given to somebody.
   std::vector<NodeId> begun;         ///< Those of them that have run before, ascending.
+  std::uint64_t founding = 0;        ///< The founding id, if the cluster has one; 0 in a roster.
 };
 
 /// What a process says it is.

@@ -34,6 +34,8 @@ namespace ouro::node {
 struct Seed {
   std::string host;
   std::uint16_t port = 0;
+
+  bool operator==(const Seed&) const = default;
 };
 
 struct NodeConfig {
@@ -44,6 +46,14 @@ struct NodeConfig {
   /// cluster, it counts as nothing. Nothing: the node joins, or did so before.
   std::optional<cluster::Settings> founding;
   NodeId self{};  ///< Of a founder: which of them. Else 0: what the directory says.
+  /// Of a founder: an empty directory waits for all founders instead of a majority.
+  bool require_all_founders = false;
+  /// Without `founding`: exactly this many empty nodes, found through `seeds`, found a cluster
+  /// unless one responds. 0: the node only joins.
+  unsigned bootstrap_expect = 0;
+  /// All addresses of a host name, or none if that fails by the deadline. Called on the control
+  /// loop. If it is not set, a seed stands for one address.
+  std::function<Task<std::vector<std::string>>(std::string host, Instant deadline)> resolve{};
 
   // Of a node that joins.
   std::vector<Seed> seeds;  ///< Any members; one is enough.

@@ -56,7 +56,28 @@ SimCluster::SimCluster(std::uint64_t seed, SimClusterOptions options)
     settings_.nodes.push_back({NodeId(i), "n" + std::to_string(i), "m" + std::to_string(i), 7070,
                                7170, std::string(1, static_cast<char>('a' + i % 3)), 1});
   }
-  for (const NodeId id : ids_) start(id);
+  for (const NodeId id : ids_) {
+    if (options.founded_at_level_1) write_level_1_identity(id);
+    if (options.start) start(id);
+  }
+}
+
+void use_bootstrap_expect(NodeConfig& config) {
+  for (const cluster::Node& node : config.founding->nodes)
+    config.seeds.push_back({node.host, node.peer_port});
+  config.bootstrap_expect = static_cast<unsigned>(config.seeds.size());
+  config.founding.reset();
+  config.self = NodeId{};
+}
+
+void SimCluster::write_level_1_identity(NodeId machine) {
+  offline(machine, [&](sim::SimWorld& world, const std::string&) {
+    const Result<Storage> storage = Storage::open(world, config_of(machine));
+    const cluster::Identity identity{settings_.cluster, settings_.hash_seed, machine,
+                                     to_integer(machine)};
+    check(storage && cluster::write_claim(*storage->data, kv::clocks_table, identity.instance) &&
+          cluster::write_identity(*storage->meta, system_table, identity));
+  });
 }
 
 void SimCluster::make_machine(NodeId id) {
@@ -148,6 +169,7 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
   config.transfer_bytes_per_second = options_.transfer_bytes_per_second;
   config.memory_bytes = 256 << 10;
   config.memtable_bytes = 32 << 10;  // small, so that tables are written and merged often
+  if (options_.configure) options_.configure(machine, config);
   return config;
 }
 

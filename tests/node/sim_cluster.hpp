@@ -30,7 +30,15 @@ struct SimClusterOptions {
   cluster::Conflicts conflicts = cluster::Conflicts::siblings;
   std::size_t transfer_bytes_per_second = std::size_t{32} << 20;  ///< As in NodeConfig.
   SpanSink* spans = nullptr;                                      ///< Of all nodes.
+  bool start = true;  ///< False: the founders' machines exist, and nothing runs on them yet.
+  /// The founders' directories are as release 0.1.0 left them: feature level 1, no founding id.
+  bool founded_at_level_1 = false;
+  /// Changes the configuration of a machine, at each start.
+  std::function<void(NodeId machine, NodeConfig& config)> configure = {};
 };
+
+/// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
+void use_bootstrap_expect(NodeConfig& config);
 
 /// Nodes n1, n2, ... on machines 1, 2, ..., all running after construction. Machines name nodes
 /// here; a founder's id is its machine's, who joins gets one from the cluster. What clients ask
@@ -138,6 +146,7 @@ class SimCluster final : public sim::Victims {
     std::optional<Error> failure;
   };
   void make_machine(NodeId id);
+  void write_level_1_identity(NodeId machine);
   NodeConfig config_of(NodeId machine) const;
   static Task<void> note_ready(Host& host);
   template <class T>

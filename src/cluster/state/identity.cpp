@@ -18,6 +18,7 @@ const std::string identity_key = "identity";
 const std::string contacts_key = "contacts";
 const std::string joining_key = "joining";
 const std::string refused_key = "refused";
+const std::string founding_key = "founding";
 // In the clocks table of the data database, whose other keys begin with other letters.
 const std::string mark_key = "instance";
 
@@ -77,8 +78,16 @@ Result<std::optional<Identity>> read_identity(engine::Db& meta, engine::TableId 
   const auto stored = meta.get(system, identity_key);
   if (!stored) return stored.error();
   if (!*stored) return std::optional<Identity>();
-  const Result<Identity> identity = decode((*stored)->view());
+  Result<Identity> identity = decode((*stored)->view());
   if (!identity) return identity.error();
+  const auto founding = meta.get(system, founding_key);
+  if (!founding) return founding.error();
+  if (*founding) {
+    Reader reader((*founding)->view());
+    identity->founding = reader.fixed<std::uint64_t>();
+    if (!reader.finished())
+      return Error{ErrorCode::corruption, "the data directory's founding id is corrupt"};
+  }
   return std::optional(*identity);
 }
 
@@ -89,7 +98,11 @@ Status write_identity(engine::Db& meta, engine::TableId system, const Identity& 
     return Error{ErrorCode::exists,
                  "the data directory belongs to a node already: choose another "
                  "--data-dir"};
-  return put(meta, system, identity_key, encode(identity));
+  engine::Batch batch;
+  if (identity.founding != 0) batch = founding_update(system, identity.founding);
+  batch.put(system, identity_key, encode(identity));
+  const auto committed = meta.commit_sync(std::move(batch), engine::Durability::disk);
+  return committed ? Status() : Status(committed.error());
 }
 
 Result<Boot> begin_joining(engine::Db& meta, engine::TableId system) {
@@ -140,6 +153,14 @@ engine::Batch refusal(engine::TableId system, std::string why) {
   return batch;
 }
 
+engine::Batch founding_update(engine::TableId system, std::uint64_t founding) {
+  std::string bytes;
+  put_fixed(bytes, founding);
+  engine::Batch batch;
+  batch.put(system, founding_key, std::move(bytes));
+  return batch;
+}
+
 Status skip_runs(engine::Db& meta, engine::TableId system, Boot count) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
@@ -154,11 +175,15 @@ Result<std::uint64_t> claim(engine::Db& data, engine::TableId table, std::uint64
   const auto mark = read_mark(data, table);
   if (!mark) return mark.error();
   if (*mark != 0) return *mark;
-  std::string bytes;
-  put_fixed(bytes, fresh);
-  if (const Status written = put(data, table, mark_key, std::move(bytes)); !written)
-    return written.error();
+  if (const Status written = write_claim(data, table, fresh); !written) return written.error();
   return fresh;
+}
+
+Status write_claim(engine::Db& data, engine::TableId table, std::uint64_t instance) {
+  check(instance != 0);
+  std::string bytes;
+  put_fixed(bytes, instance);
+  return put(data, table, mark_key, std::move(bytes));
 }
 
 Status check_claim(engine::Db& data, engine::TableId table, const Identity& identity) {

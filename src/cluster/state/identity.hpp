@@ -20,7 +20,8 @@ struct Identity {
   /// Names the data directory: drawn when it is first used, never 0. The data database bears it
   /// too, so that a directory that lost one of the two is not taken for whole.
   std::uint64_t instance = 0;
-  Boot boot = 0;  ///< 0 before the first start; another for every run.
+  Boot boot = 0;               ///< 0 before the first start; another for every run.
+  std::uint64_t founding = 0;  ///< State::founding_id, as far as this node knows it.
 };
 
 /// What the directory says, or nothing on its first start.
@@ -44,6 +45,9 @@ Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64
 /// state: its next runs would have greater boot numbers, and be let in some day.
 engine::Batch refusal(engine::TableId system, std::string why);
 
+/// What to commit when a node learns the founding id that its cluster got after it was founded.
+engine::Batch founding_update(engine::TableId system, std::uint64_t founding);
+
 /// Leaves out the next `count` boot numbers: some run may have had them of which this directory
 /// knows nothing any more.
 Status skip_runs(engine::Db& meta, engine::TableId system, Boot count);
@@ -52,6 +56,9 @@ Status skip_runs(engine::Db& meta, engine::TableId system, Boot count);
 /// 0), durably written there, if it bears none. Before write_identity(): so whoever has an identity
 /// has had the mark.
 Result<std::uint64_t> claim(engine::Db& data, engine::TableId table, std::uint64_t fresh);
+
+/// Durably makes `instance` (not 0) the mark of the data database, whatever it bore before.
+Status write_claim(engine::Db& data, engine::TableId table, std::uint64_t instance);
 
 /// Error denied if the data database bears another mark than the identity names, or none: it lost
 /// its data, or parts of two directories were mixed up.

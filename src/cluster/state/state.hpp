@@ -202,6 +202,9 @@ struct State {
   std::uint32_t feature_level = 1;
   std::deque<AuditEntry> audit;  ///< The newest last. Steps of arcs are not in it.
   Closing closing;
+  /// Tells this cluster from others that were founded with the same `cluster` id. 0 in a cluster
+  /// founded by release 0.1.0, until its feature level rises.
+  std::uint64_t founding_id = 0;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };
@@ -222,6 +225,7 @@ struct Founding {
   std::vector<Founder> founders;  ///< At least one.
   std::uint32_t feature_level = 1;
   Origin origin;
+  std::uint64_t founding_id = 0;
 };
 
 /// The state at epoch 1: founders share the arcs as ring::place() deals them. Error

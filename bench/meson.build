@@ -55,6 +55,6 @@ if get_option('bench')
   executable('sim_speed', 'sim_speed.cpp', dependencies: [sim])
 endif
 
-# The planner next to other ways to place replicas, see docs/ring.md.
+# The planner next to other ways to place replicas, see docs/internals/ring.md.
 executable('ring', files('ring.cpp', 'ring_peers.cpp'), ring_cases, dependencies: [ring, json],
   implicit_include_directories: false, include_directories: here)

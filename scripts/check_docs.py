@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the documents' links resolve and that README names what is there."""
+"""Checks that the documents' links and source paths resolve, and that every directory is described."""
 import pathlib
 import re
 import sys
@@ -8,6 +8,8 @@ import cpp_source
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 FENCE = re.compile(r"^(```|~~~).*?^\1", re.M | re.S)
+SOURCE = re.compile(rf"`((?:{'|'.join(cpp_source.FOLDERS)})/[\w/]+\.(?:[ch]pp|py))`")
+LAYOUT = "docs/internals/source-layout.md"
 # Made by building and running, not part of the project.
 MADE = re.compile(r"build.*|ouro-data|ouro-demo|__pycache__")
 
@@ -44,35 +46,37 @@ def link_problems(root: pathlib.Path):
                 yield f"{name}: {target}: no such section"
 
 
-def readme_problems(root: pathlib.Path):
-    text = (root / "README.md").read_text()
+def layout_problems(root: pathlib.Path):
+    text = (root / LAYOUT).read_text()
     places = [path for path in sorted(root.iterdir()) if path.is_dir()]
     for folder in [place.name for place in places if any(f.is_file() for f in place.rglob("*"))]:
         if not folder.startswith(".") and not MADE.fullmatch(folder) and f"`{folder}/`" not in text:
-            yield f"README.md: the folder `{folder}/` is not described"
+            yield f"{LAYOUT}: the folder `{folder}/` is not described"
     for folder in re.findall(r"^\| `([\w/]+)/` \|", text, re.M):
         if not (root / folder).is_dir():
-            yield f"README.md: the folder `{folder}/` does not exist"
+            yield f"{LAYOUT}: the folder `{folder}/` does not exist"
     for document in documents(root):
         for script in re.findall(r"\bscripts/([\w.]+\w)", document.read_text()):
             if not (root / "scripts" / script).exists():
                 yield f"{document.relative_to(root)}: scripts/{script} does not exist"
+        for source in SOURCE.findall(document.read_text()):
+            if not (root / source).exists():
+                yield f"{document.relative_to(root)}: {source} does not exist"
 
 
 def scenario_problems(root: pathlib.Path):
     """Each scenario and trace has a test with its name as a tag, in the suites that are named."""
-    page = root / "docs/scenarios.md"
-    text = page.read_text() if page.exists() else ""
+    text = "".join(page.read_text() for page in sorted(root.glob("docs/internals/*.md")))
     rows = re.findall(r"^\| ([ST]-?\d+)(?: P)? \|.*\| ([\w, ]+) \|$", text, re.M)
     for scenario, suites in rows:
         for suite in suites.split(", "):
             tests = (root / "tests" / suite).rglob("*_test.cpp")
             if not any(f"[{scenario}]" in test.read_text() for test in tests):
-                yield f"docs/scenarios.md: no test of {suite} is tagged [{scenario}]"
+                yield f"docs/internals: no test of {suite} is tagged [{scenario}]"
 
 
 def main(root: pathlib.Path) -> int:
-    problems = [*link_problems(root), *readme_problems(root), *scenario_problems(root)]
+    problems = [*link_problems(root), *layout_problems(root), *scenario_problems(root)]
     count = len(list(documents(root)))
     return cpp_source.report(problems, f"{count} documents, every link and name resolves")
 

@@ -1,4 +1,4 @@
-# Alerts for an Ouro cluster. Every metric here is in docs/metrics.md (scripts/check_metrics.py looks).
+# Alerts for an Ouro cluster. Every metric here is in docs/operating/metrics.md (scripts/check_metrics.py looks).
 # Try them: promtool test rules contrib/prometheus/ouro.rules.test.yml
 groups:
   - name: ouro-availability

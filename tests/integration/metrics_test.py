@@ -32,7 +32,7 @@ class Metrics(ClusterTest):
 
         cluster.wait_until(lambda: "ouro_clock_skew_seconds" in metrics(), 30, "the others' clocks are known")
         text = metrics()
-        document = (ROOT / "docs" / "metrics.md").read_text()
+        document = (ROOT / "docs" / "operating" / "metrics.md").read_text()
         names = {line.split("`")[1] for line in metrics_table().table(text).splitlines()[2:]}
         written = {line.split("`")[1] for line in document.splitlines() if line.startswith("| `ouro_")
                    or line.startswith("| `process_")}

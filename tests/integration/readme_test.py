@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""Does what README says, and compares: each ```sh block is typed into one shell, and what comes out has the shape of
-the ```text block after it. There "..." stands for anything, and HASH for the plan's."""
+"""Runs the examples of the README and of docs/using/. Each ```sh block is typed into one shell, and its output must
+match the ```text block that follows it, where "..." stands for any text and HASH for the hash of a plan. A block
+without expected output must succeed."""
+import json
 import os
 import pathlib
 import re
@@ -14,7 +16,10 @@ import unittest
 
 import cluster
 
-README = pathlib.Path(__file__).resolve().parents[2] / "README.md"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+README = ROOT / "README.md"
+USING = ROOT / "docs" / "using"
+TUTORIAL = USING / "tutorial.md"
 BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", re.M | re.S)
 SECONDS = 30
 
@@ -83,9 +88,9 @@ class Readme(unittest.TestCase):
     def here(self, text):
         return re.sub(r"\b7[01][78][0-2]\b", lambda port: str(self.ports[port[0]]), text)
 
-    def test_everything_that_it_tells_to_type_does_what_it_shows(self):
-        blocks = BLOCK.findall(README.read_text())
-        self.assertGreater(len(blocks), 5)
+    def run_examples(self, page):
+        """Runs the examples of a page and returns their number."""
+        blocks = BLOCK.findall(page.read_text())
         plan = ""
         for commands, expected in blocks:
             output = ""
@@ -99,8 +104,22 @@ class Readme(unittest.TestCase):
                 output += self.shell.read(lambda text: pattern.fullmatch(output + text.decode())).decode()
             if expected:
                 holds = shape(self.here(expected)).fullmatch(output)
-                self.assertTrue(holds, f"README: after\n{commands}comes\n{output}and not\n{expected}")
+                self.assertTrue(holds, f"{page.name}: after\n{commands}comes\n{output}and not\n{expected}")
             plan = (re.findall(r"--plan (\w+)", output) or [plan])[-1]
+        return len(blocks)
+
+    def test_the_readme_and_the_tutorial_do_what_they_show(self):
+        self.assertGreater(self.run_examples(README), 0)
+        self.assertGreater(self.run_examples(TUTORIAL), 5)
+
+    def test_the_guides_do_what_they_show(self):
+        guides = sorted(set(USING.glob("*.md")) - {TUTORIAL})
+        self.assertGreater(sum(self.run_examples(page) for page in guides), 15)
+
+    def test_the_reference_has_every_bucket_property_with_its_default(self):
+        rows = re.findall(r"^\| `(\w+)` \| `([^`]+)` \|", (USING / "buckets.md").read_text(), re.M)
+        defaults = self.cluster.nodes[0].ask("GET", "/v1/buckets").json()["defaults"]
+        self.assertEqual({name: json.loads(value) for name, value in rows}, defaults)
 
     def test_its_first_command_starts_what_it_says(self):
         quickstart = (README.parent / "scripts" / "quickstart").read_text()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Scenarios of docs/scenarios.md on real processes: S-01, S-13, S-16, S-19 and S-26. OURO_SCENARIO_KEYS
+"""Scenarios of docs/internals/scenarios.md on real processes: S-01, S-13, S-16, S-19 and S-26. OURO_SCENARIO_KEYS
 sets how many writes hints are kept for."""
 import contextlib
 import http.client

@@ -86,7 +86,7 @@ class Told(unittest.TestCase):
 
     def test_every_command_that_people_are_told_to_type_exists(self):
         told = []
-        for path in [ROOT / "README.md", ROOT / "CHANGELOG.md", *ROOT.glob("docs/*.md")]:
+        for path in [ROOT / "README.md", ROOT / "CHANGELOG.md", *ROOT.glob("docs/**/*.md")]:
             told += [(path.name, line) for line in in_documents(path.read_text())]
         for path in ROOT.glob("src/cli/**/*.cpp"):
             told += [(path.name, line) for line in in_sources(path.read_text())]

@@ -1,5 +1,5 @@
 // Histories in which a weaker rule loses a write or brings one back, where a disk is part of them.
-// The numbers are those of the counter-examples in docs/replication.md.
+// The numbers are those of the counter-examples in docs/internals/rules.md.
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 

@@ -1,5 +1,5 @@
 // Histories in which a weaker rule loses a write or brings one back. The numbers are those of the
-// counter-examples in docs/replication.md.
+// counter-examples in docs/internals/rules.md.
 #include "kv/model/merge.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

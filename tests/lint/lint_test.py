@@ -15,6 +15,7 @@ import check_coroutines  # noqa: E402
 import check_docs  # noqa: E402
 import check_layers  # noqa: E402
 import check_mutants  # noqa: E402
+import check_references  # noqa: E402
 import check_sources  # noqa: E402
 
 
@@ -194,20 +195,45 @@ class Mutants(Lint):
 
 
 class Docs(Lint):
-    README = "| `base/` | the words |\n\nRun `scripts/test`.\n"
+    LAYOUT = {check_docs.LAYOUT: "| `base/` | the words |\n\nRun `scripts/test`. `docs/` `scripts/`\n"}
 
     def test_links_resolve(self):
-        files = {"README.md": self.README + "[a](docs/a.md#the-part)\n", "base/a.hpp": HEADER,
+        files = {**self.LAYOUT, "README.md": "[a](docs/a.md#the-part) `base/a.hpp`\n", "base/a.hpp": HEADER,
                  "scripts/test": "", "docs/a.md": "# The part\n"}
-        files["README.md"] += "`docs/` `scripts/`\n"
         self.accepts(check_docs, files)
         self.rejects(check_docs, files | {"docs/a.md": "# Other\n"}, "no such section")
         self.rejects(check_docs, files | {"docs/b.md": "[x](c.md)\n"}, "c.md does not exist")
         self.rejects(check_docs, files | {"docs/b.md": "run scripts/nothing\n"}, "scripts/nothing")
+        self.rejects(check_docs, files | {"docs/b.md": "see `base/b.hpp`\n"}, "base/b.hpp does not exist")
+        self.rejects(check_docs, files | {"docs/internals/b.md": "| T1 | a trace | kv |\n"}, "tagged [T1]")
 
     def test_every_folder_is_described(self):
-        self.rejects(check_docs, {"README.md": self.README, "base/a.hpp": HEADER, "scripts/test": "",
+        self.rejects(check_docs, {**self.LAYOUT, "base/a.hpp": HEADER, "scripts/test": "",
                                   "extra/a.txt": ""}, "`extra/` is not described")
+
+
+class References(Lint):
+    FILES = {
+        check_references.ERRORS: "| `bad_key` | 400 | cause |\n",
+        check_references.LIMITS: "| Key | 4 KiB <!-- bytes key.hpp key_max --> |\n",
+        "src/api/key.cpp": 'return Problem(400, "bad_key", detail);\n',
+        "src/kv/key.hpp": "constexpr std::size_t key_max = std::size_t{4} << 10;\n",
+    }
+
+    def test_a_manual_that_matches_the_sources_passes(self):
+        self.accepts(check_references, self.FILES)
+
+    def test_error_codes_are_compared_in_both_directions(self):
+        self.rejects(check_references, self.FILES | {"net/a.cpp": '{.status = 408, .code = "late"}'},
+                     "add a row for `late` with status 408")
+        self.rejects(check_references, self.FILES | {"src/api/key.cpp": 'Problem(414, "bad_key", detail)'},
+                     "`bad_key` with status 414")
+        self.rejects(check_references, self.FILES | {"src/api/key.cpp": ""}, "no error code `bad_key`")
+
+    def test_a_limit_must_equal_its_constant(self):
+        self.rejects(check_references, self.FILES | {"src/kv/key.hpp": "constexpr int key_max = 8 * 1'024;\n"},
+                     "key_max is 8 KiB, not 4 KiB")
+        self.rejects(check_references, self.FILES | {"src/kv/key.hpp": ""}, "found 0 definitions")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-// The planner over random sequences of changes, held to every bar of docs/ring.md after each
-// change. OURO_RING_CASES=count and OURO_RING_SEED=first make it longer. A failure names its seed.
+// The planner over random sequences of changes, held to every bar of docs/internals/ring.md after
+// each change. OURO_RING_CASES=count and OURO_RING_SEED=first make it longer. A failure names its
+// seed.
 #include "ring/planner/bargain.hpp"
 #include "ring/planner/move_bound.hpp"
 #include "ring/planner/walks.hpp"
@@ -48,7 +49,8 @@ std::uint64_t name_of(const PlanRequest& request) {
   return token_of(0, "", text);
 }
 
-// No even ring moves fewer. It took longer to prove than a test may: docs/ring.md says how.
+// No even ring moves fewer. It took longer to prove than a test may: docs/internals/ring.md says
+// how.
 std::int64_t least_proven(const PlanRequest& request) {
   switch (name_of(request)) {
     case 0xdb0b4e0306305ed3:

@@ -1,5 +1,5 @@
 // How keys forget what only waited for dots that have been seen since: see unsettled keys in
-// docs/replication.md.
+// docs/internals/replication.md.
 //
 // Whoever was away has many of them, for what was kept for it comes in the order of tokens and not
 // of writes. So an arc's keys are settled together: alone each would wait for the disk.

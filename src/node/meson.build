@@ -13,5 +13,6 @@ node = declare_dependency(
     'storage.cpp',
     'clock_log.cpp',
     'clock_monitor.cpp',
+    'self_check.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

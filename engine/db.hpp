@@ -2,7 +2,7 @@
 //
 // A log-structured merge tree (O'Neil et al., 1996): changes go to a write-ahead log and a
 // memtable; full memtables become sorted, checksummed, LZ4-compressed files (SSTables), which are
-// merged in the background. docs/engine.md tells how, docs/formats.md what lies on disk.
+// merged in the background. docs/internals/engine.md tells how, docs/formats.md what lies on disk.
 #pragma once
 
 #include "base/file_system.hpp"
@@ -165,8 +165,8 @@ class Db {
   /// thread.
   virtual Status checkpoint(const std::string& directory) = 0;
 
-  // Range operations (docs/engine.md tells how). All work on the caller's thread and wait for the
-  // disk. Reads, writes and flushes go on meanwhile; compaction waits for drop_range() and
+  // Range operations (docs/internals/engine.md tells how). All work on the caller's thread and wait
+  // for the disk. Reads, writes and flushes go on meanwhile; compaction waits for drop_range() and
   // ingest().
 
   /// Everything in `range` that was committed before the call is gone for good when it returns:

@@ -7,7 +7,7 @@
 //   2. brings every node's replicas next to its ideal (ring/ideal.hpp),
 //   3. moves the fewest replicas,
 //   4. balances the primaries.
-// See docs/ring.md for how it searches and how good it is.
+// See docs/internals/ring.md for how it searches and how good it is.
 #pragma once
 
 #include "base/result.hpp"

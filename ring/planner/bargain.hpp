@@ -16,7 +16,8 @@ struct Share {
   std::int64_t replicas_most = 0;
 };
 
-/// Looks for rings that move few replicas and hold every node within the bars of docs/ring.md.
+/// Looks for rings that move few replicas and hold every node within the bars of
+/// docs/internals/ring.md.
 ///
 /// Cheap rings (ring/planner/walks.hpp) are uneven. So seats that got too much ask a price for each
 /// arc and replica, and the next ring is sought, and so on: Lagrangian relaxation. An even ring

@@ -10,7 +10,7 @@
 namespace ouro::ring {
 
 /// How far a draft is beyond what the planner promises (max_over_ideal and the like in
-/// docs/ring.md), in parts of a replica summed over nodes. 0: it is good enough to stay.
+/// docs/internals/ring.md), in parts of a replica summed over nodes. 0: it is good enough to stay.
 std::int64_t beyond_bars(const Problem& problem, const Draft& draft);
 
 /// How long to search.

@@ -1,8 +1,8 @@
 // What can be done with a stopped node's metadata when a majority of the voters is lost for good?
 //
 // Offline, on the metadata database of one survivor (open_meta() in storage.hpp). The procedure:
-// docs/cluster.md, "When a majority of the voters is lost". Nothing here can know whether that is
-// so: the caller's user does.
+// docs/operating/recovery.md, "Losing a majority of the voters". Nothing here can know whether that
+// is so: the caller's user does.
 #pragma once
 
 #include "base/result.hpp"

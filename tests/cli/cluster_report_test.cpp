@@ -87,6 +87,32 @@ bool has(const Result<std::string>& text, const std::string& part) {
 
 }  // namespace
 
+TEST_CASE("the status shows versions, and offers a feature level once every node supports it") {
+  Json cluster = three_nodes();
+  cluster["feature_level"] = 1;
+  for (std::size_t i = 0; i < 3; ++i) {
+    cluster["members"][i]["id"] = i + 1;
+    cluster["members"][i]["feature_level_max"] = i == 1 ? 1 : 2;
+  }
+  const Json overview{{"nodes",
+                       {{{"id", 1}, {"version", "0.2.0"}},
+                        {{"id", 2}, {"version", "0.1.0"}},
+                        {{"id", 3}, {"version", nullptr}}}}};
+  const Result<std::string> merged = with_versions(cluster.dump(), overview.dump());
+  REQUIRE(merged);
+  const Result<std::string> mixed = cluster_text(*merged);
+  REQUIRE(mixed);
+  CHECK(mixed->find("feature level 1\n") != std::string::npos);
+  CHECK(mixed->find("n1:7170  0.2.0    2\n") != std::string::npos);
+  CHECK(mixed->find("n2:7170  0.1.0    1\n") != std::string::npos);
+  CHECK(mixed->find("n3:7170  -        2\n") != std::string::npos);
+
+  cluster["members"][1]["feature_level_max"] = 2;
+  const Result<std::string> upgraded = cluster_text(cluster.dump());
+  REQUIRE(upgraded);
+  CHECK(upgraded->find("ouro cluster feature-level 2") != std::string::npos);
+}
+
 TEST_CASE("the status is a table of members with what looks wrong") {
   const Result<std::string> text = cluster_text(three_nodes().dump());
   CHECK(has(text, "cluster 00000000000000ab  epoch 9"));

@@ -52,6 +52,7 @@ Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable
           {"status", status ? cluster::name(*status) : ""},
           {"lost", member.lost},
           {"boot", member.boot},
+          {"feature_level_max", member.features.max},
           {"reachable", reachable(id)},
           {"liveness", liveness_entry(look, id)}};
 }

@@ -95,6 +95,15 @@ std::string obstacles(client::Client& client) {
   return text ? *text : "";
 }
 
+/// Adds the members' versions to the cluster document. The status is still shown without them if
+/// the overview is unavailable.
+std::string status_with_versions(client::Client& client, const std::string& status) {
+  const Result<client::Answer> overview = client.fetch("/v1/overview", timeout);
+  if (!overview || !overview->ok()) return status;
+  const Result<std::string> merged = with_versions(status, overview->body);
+  return merged ? *merged : status;
+}
+
 /// Prints each new state of the running change until there is none.
 int follow(client::Client& client, bool json) {
   std::string last;
@@ -202,7 +211,9 @@ int run(const ClusterCommand& command, client::Client& client) {
   const Result<client::Answer> answer =
       ask(client, request_of(command), plans ? plan_timeout : timeout);
   if (!answer || !answer->ok()) return fail(answer, !only_looks(command.what));
-  if (const int code = print(text_of(command, answer->body)); code != done) return code;
+  const std::string body =
+      command.what == What::status ? status_with_versions(client, answer->body) : answer->body;
+  if (const int code = print(text_of(command, body)); code != done) return code;
   if (command.what == What::status && !command.json)
     if (const auto progress = change_progress(answer->body); progress && progress->runs)
       return print(obstacles(client));

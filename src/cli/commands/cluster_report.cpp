@@ -65,17 +65,37 @@ std::string round_trip_of(const Json& member) {
 
 std::string member_table(const Json& cluster) {
   Rows rows{{"NODE", "STATUS", "LOOKS", "ZONE", "WEIGHT", "METADATA", "EPOCH", "RTT", "BOOT",
-             "HTTP", "PEER"}};
+             "HTTP", "PEER", "VERSION", "MAX-LEVEL"}};
   for (const Json& member : cluster.at("members")) {
     const std::string name = member.at("name");
     const Json& liveness = member.at("liveness");
-    rows.push_back(
-        {name, member.at("status"), state_word(looks_of(member)), or_dash(member.at("zone")),
-         number_of(member.at("weight")), vote_of(cluster.at("metadata"), name),
-         liveness.is_object() ? number_of(liveness.at("epoch")) : "-", round_trip_of(member),
-         number_of(member.at("boot")), member.at("http"), member.at("peer")});
+    rows.push_back({name, member.at("status"), state_word(looks_of(member)),
+                    or_dash(member.at("zone")), number_of(member.at("weight")),
+                    vote_of(cluster.at("metadata"), name),
+                    liveness.is_object() ? number_of(liveness.at("epoch")) : "-",
+                    round_trip_of(member), number_of(member.at("boot")), member.at("http"),
+                    member.at("peer"), or_dash(member.value("version", "")),
+                    number_of(member.value("feature_level_max", Json()))});
   }
   return aligned(rows);
+}
+
+/// The cluster's feature level, and how to raise it if every member supports a higher one.
+std::string feature_level_line(const Json& cluster) {
+  if (!cluster.contains("feature_level")) return "";
+  const std::uint32_t level = cluster.at("feature_level");
+  std::optional<std::uint32_t> common;
+  for (const Json& member : cluster.at("members")) {
+    if (member.at("lost").get<bool>()) continue;
+    const std::uint32_t supported = member.value("feature_level_max", level);
+    common = std::min(common.value_or(supported), supported);
+  }
+  if (common.value_or(level) <= level) return fmt::format("feature level {}\n", level);
+  return fmt::format(
+      "feature level {}; all nodes support {}: `ouro cluster feature-level {}` raises it, and "
+      "rules "
+      "out a downgrade\n",
+      level, *common, *common);
 }
 
 std::string action_line(const Json& action) {
@@ -211,16 +231,28 @@ std::string plan_lines(const Json& plan) {
 
 Result<std::string> cluster_text(std::string_view json) try {
   const Json cluster = Json::parse(json);
-  std::string text = fmt::format("cluster {}  epoch {}  as {} sees it\n{}\n\n{}",
-                                 cluster.at("cluster").get<std::string>(),
-                                 number_of(cluster.at("epoch")), name_of(cluster.at("self")),
-                                 group_line(cluster.at("metadata")), member_table(cluster));
+  std::string text = fmt::format(
+      "cluster {}  epoch {}  as {} sees it\n{}\n{}\n{}", cluster.at("cluster").get<std::string>(),
+      number_of(cluster.at("epoch")), name_of(cluster.at("self")),
+      group_line(cluster.at("metadata")), feature_level_line(cluster), member_table(cluster));
   const Json& staged = cluster.at("staged");
   if (!staged.empty()) text += "\nstaged (see: ouro cluster plan):\n" + action_lines(staged);
   const Json& change = cluster.at("change");
   if (change.is_object())
     text += "\n" + change_line(change) + "\n" + action_lines(change.at("actions"));
   return text;
+} catch (const Json::exception&) {
+  return not_understood();
+}
+
+Result<std::string> with_versions(std::string_view json, std::string_view overview_json) try {
+  Json cluster = Json::parse(json);
+  const Json overview = Json::parse(overview_json);
+  for (Json& member : cluster.at("members"))
+    for (const Json& node : overview.at("nodes"))
+      if (node.at("id") == member.at("id") && node.value("version", Json()).is_string())
+        member["version"] = node.at("version");
+  return cluster.dump() + "\n";
 } catch (const Json::exception&) {
   return not_understood();
 }

@@ -4,7 +4,7 @@
 // are a family, and its number is their n. A bucket whose n changes while it has keys must part
 // from them, for from then on it has other owners. It becomes a family of its own, for ever: the
 // number of that names the family that it came from, whose clocks it inherits
-// (docs/topology.md, "A bucket gets more replicas, or fewer").
+// (docs/internals/topology.md, "Changing a bucket's replication").
 #pragma once
 
 namespace ouro::cluster {

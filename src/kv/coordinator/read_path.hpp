@@ -13,7 +13,7 @@ namespace ouro::kv {
 
 /// The reads of one event loop. Data from one replica, digests from the rest of R; where they
 /// differ the objects are fetched and merged, the client gets the merged answer, and replicas that
-/// were behind are repaired (docs/replication.md).
+/// were behind are repaired (docs/internals/replication.md).
 class ReadPath {
  public:
   ReadPath(HintCollaborators with, Tracer& tracer) : with_(with), tracer_(tracer) {}

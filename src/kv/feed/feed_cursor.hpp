@@ -15,7 +15,7 @@ namespace ouro::kv {
 
 /// The clocks of the arcs of a bucket as far as a client knows their effects. It names no replica
 /// of them: whoever holds an arc can tell what is not in its clock (arc clocks:
-/// docs/replication.md).
+/// docs/internals/replication.md).
 struct FeedCursor {
   std::uint32_t n = 0;
   std::uint64_t generation = 0;  ///< Of the bucket.

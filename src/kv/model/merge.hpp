@@ -1,9 +1,9 @@
 // How does a write, or another replica's state, change what a replica holds?
 //
-// The rules R2, R4, R5, R6 and R8 of the replication model (docs/replication.md), over memory only:
-// the caller commits object, clock and dot log in one atomic batch, and hands in the clock of the
-// key's (arc, N). Optimized observed-remove sets (Bieniusa et al. 2012) with one exact clock per
-// arc (after DottedDB, Goncalves et al., SRDS 2017).
+// The rules R2, R4, R5, R6 and R8 of the replication model (docs/internals/rules.md), over memory
+// only: the caller commits object, clock and dot log in one atomic batch, and hands in the clock of
+// the key's (arc, N). Optimized observed-remove sets (Bieniusa et al. 2012) with one exact clock
+// per arc (after DottedDB, Goncalves et al., SRDS 2017).
 #pragma once
 
 #include "kv/model/dot.hpp"

@@ -4,7 +4,7 @@
 // snapshot's clock may be adopted only when the last key is in; until then the keys that are in
 // have got all effects of that clock and the others have not. So the clock is remembered with the
 // stretch of keys it holds for, once for all of them, and counts as part of each key's rest: the
-// dots in it that are not live here are dead (docs/replication.md, "Moving an arc").
+// dots in it that are not live here are dead (docs/internals/transfers.md).
 #pragma once
 
 #include "base/result.hpp"

@@ -22,8 +22,8 @@ namespace ouro::kv {
 
 /// Where dots are unique and clocks are kept: buckets with different N have different owners, so
 /// their writes are counted apart. The name is for ever: when the arcs are doubled, both halves of
-/// this one have other names (docs/topology.md, "Twice as many arcs"), and so has what belongs to a
-/// bucket that parts from the others ("A bucket gets more replicas, or fewer").
+/// this one have other names (docs/internals/topology.md, "Doubling the arcs"), and so has what
+/// belongs to a bucket that parts from the others ("Changing a bucket's replication").
 struct ArcId {
   ring::Arc arc = 0;
   std::uint32_t n = 0;    ///< The family of buckets: their N, or cluster/state/families.hpp.

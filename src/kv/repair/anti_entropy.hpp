@@ -5,7 +5,7 @@
 // the other's clock comes back, which says exactly which writes are missing here. What is still
 // missing at the next look is fetched with the machinery that moves arcs (rule R12): by the dot
 // log, or as one stream where the log was cut. Writes that all owners have leave the dot log.
-// (docs/replication.md, "Anti-entropy".)
+// (docs/internals/anti-entropy.md.)
 #pragma once
 
 #include "base/lane.hpp"

@@ -168,11 +168,11 @@ class HomeStore {
   Task<Status> expire(ArcId arc, std::string data_key, WallTime now);
 
   /// Drops what only waited for dots that have been seen since: see unsettled keys in
-  /// docs/replication.md. Bounded work per call; called about once a second. The disk is read on
-  /// `lane`.
+  /// docs/internals/replication.md. Bounded work per call; called about once a second. The disk is
+  /// read on `lane`.
   Task<void> settle(Lane& lane);
 
-  // Moving an arc (home_transfer.cpp; docs/replication.md, "Moving an arc").
+  // Moving an arc (home_transfer.cpp; docs/internals/transfers.md).
 
   /// The arc's clock, once it is durable (R7). It covers every operation that was let in before the
   /// call. Error busy, if the fence of the arc is not at `fence` yet; stale_epoch if it is past it.
@@ -227,7 +227,8 @@ class HomeStore {
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }
 
-  // A ring with twice as many arcs (home_halve.cpp; docs/topology.md, "Twice as many arcs").
+  // A ring with twice as many arcs (home_halve.cpp; docs/internals/topology.md, "Doubling the
+  // arcs").
 
   /// The ring has 2^bits arcs: all that are coarser are cut in two. And what belongs to buckets
   /// that parted from others is given to them (home_part.cpp). Every operation on an arc that

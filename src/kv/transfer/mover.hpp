@@ -4,7 +4,7 @@
 // All of it follows from the cluster's state, so it may be cut off at any step: an arc in
 // write_both whose new list names this node is pulled from the old owners, and the log is told once
 // this copy covers theirs; an arc that no list gives to this node any more is handed over and
-// dropped. (Rules R12, R13 and R15 of the replication model; docs/topology.md.)
+// dropped. (Rules R12, R13 and R15 of the replication model; docs/internals/topology.md.)
 #pragma once
 
 #include "cluster/liveness.hpp"

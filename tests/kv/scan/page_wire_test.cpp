@@ -97,7 +97,7 @@ TEST_CASE("a page arrives as it was sent, with the bytes of its values") {
 }
 
 TEST_CASE("an error arrives in place of a page, and damage is no page") {
-  const Message refused = encode_reply(Error{ErrorCode::busy, "later"});
+  const Message refused = encode_reply(Result<Page>(Error{ErrorCode::busy, "later"}));
   const Result<Page> read = decode_page(sent(refused));
   REQUIRE_FALSE(read.has_value());
   CHECK(read.error().code == ErrorCode::busy);

@@ -21,7 +21,7 @@ struct Traffic {
 };
 
 /// May be used from any loop. Reads counters and what is published: waits for nobody and holds up
-/// nobody. docs/metrics.md has the list of names, which a test compares.
+/// nobody. docs/operating/metrics.md has the list of names, which a test compares.
 class Metrics {
  public:
   Metrics(const Instruments& instruments, const Recorder& recorder, const ClockWatch& clocks,

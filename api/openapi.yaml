@@ -412,7 +412,7 @@ paths:
       tags: [buckets]
       summary: Buckets that keys were written to
       description: 'Configured or not: "buckets": [{"name"}], at most 1000 of each node. One that lost all its keys stays until it is dropped.'
-      parameters: [{ $ref: "#/components/parameters/node" }]
+      parameters: [{ $ref: "#/components/parameters/node" }, { name: cursor, in: query, schema: { type: string }, description: The cursor of the previous page. }]
       responses: *nodes
   /v1/hot-keys:
     get: { operationId: get_hot_keys, tags: [node], summary: Keys that are asked for most, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }

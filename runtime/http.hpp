@@ -28,6 +28,7 @@ struct HttpHead {
   std::uint64_t content_length = 0;  ///< 0 if chunked or absent.
   bool chunked = false;
   bool has_content_length = false;
+  bool version_1_0 = false;
   /// What the handler found for the request in admit(), so that it looks once only.
   const void* route = nullptr;
 

@@ -27,6 +27,13 @@ Error bad_escape(std::string_view text, std::size_t at) {
                    "\": write %25 for a percent sign, or % and two hexadecimal digits"};
 }
 
+Result<std::string> query_decode(std::string_view text, QueryPlus plus) {
+  if (plus == QueryPlus::literal || text.find('+') == text.npos) return percent_decode(text);
+  std::string spaced(text);
+  std::ranges::replace(spaced, '+', ' ');
+  return percent_decode(spaced);
+}
+
 }  // namespace
 
 Result<std::string> percent_decode(std::string_view text) {
@@ -64,7 +71,7 @@ std::string percent_encode(std::string_view text, bool keep_slash) {
   return encoded;
 }
 
-Result<Target> parse_target(std::string_view target) {
+Result<Target> parse_target(std::string_view target, QueryPlus plus) {
   if (target.empty() || target.front() != '/')
     return Error{ErrorCode::invalid_argument, "the request target must start with a slash"};
   if (target.find('#') != target.npos)
@@ -83,9 +90,9 @@ Result<Target> parse_target(std::string_view target) {
     if (parts.query.size() == query_parts_max)
       return Error{ErrorCode::invalid_argument, "the query has more than 100 parts"};
     const std::size_t equals = std::min(part.find('='), part.size());
-    Result<std::string> name = percent_decode(part.substr(0, equals));
+    Result<std::string> name = query_decode(part.substr(0, equals), plus);
     if (!name) return name.error();
-    Result<std::string> value = percent_decode(part.substr(std::min(equals + 1, part.size())));
+    Result<std::string> value = query_decode(part.substr(std::min(equals + 1, part.size())), plus);
     if (!value) return value.error();
     parts.query.emplace_back(std::move(*name), std::move(*value));
   }

@@ -56,6 +56,7 @@ test_packages() {
     *) echo "clang the second compiler" ;;
   esac
   echo "curl talks to the servers under test"
+  echo "nginx-light is the reverse proxy of the proxy test"
   echo "prometheus reads the metrics and checks the alerts"
   command -v node >/dev/null ||
     printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"

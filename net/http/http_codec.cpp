@@ -97,7 +97,7 @@ class HeadParser final : public http::basic_parser<true> {
     head_.method = method_of(verb);
     head_.method_name = view(method);
     head_.target = view(target);
-    traits_.version_1_0 = version == 10;
+    traits_.version_1_0 = head_.version_1_0 = version == 10;
     if (!is_visible(head_.target))
       stop("the request target has a character that must be percent-encoded", error);
   }

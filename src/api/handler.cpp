@@ -11,11 +11,21 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include "api/http/header_policy.hpp"
+#include "api/http/negotiation.hpp"
+#include "api/http/request_body.hpp"
 
 namespace ouro::api {
 namespace {
 
 Task<HttpResponse> ready(HttpResponse response) { co_return response; }
+
+Task<HttpResponse> run_route(const Route& route, Call call) {
+  if (route.body_max > 0 && needs_decoding(call.request.head))
+    return decode_and_run(route, std::move(call));
+  const Action& action = route.action;
+  return action.waiting != nullptr ? action.waiting(std::move(call)) : ready(action.at_once(call));
+}
 
 std::optional<Problem> problem_with_body(const HttpHead& head, const Route& route) {
   if (head.content_length <= route.body_max) return std::nullopt;
@@ -126,16 +136,16 @@ Task<HttpResponse> Handler::answer(HttpRequest& request) {
   Asked asked = this->asked(head);
   const Checked<Match> match = match_of(head);
   if (!match) return ready(problem_response(match.error(), asked));
-  Checked<Named> named = read_target(*match, head.target);
+  Checked<Named> named = read_target(*match, head.target, query_plus_);
   if (!named) return ready(problem_response(named.error(), asked));
+  if (const auto problem = problem_with_headers(head, *match->route))
+    return ready(problem_response(*problem, asked));
   OpenSpan span = follow(head, *match->route, asked);
   Call call{services_,  request, std::move(named->name), std::move(named->query), std::move(asked),
             unpacking_, unsent_};
-  const Action& action = match->route->action;
-  Task<HttpResponse> answer =
-      action.waiting != nullptr ? action.waiting(std::move(call)) : ready(action.at_once(call));
+  Task<HttpResponse> answer = run_route(*match->route, std::move(call));
   if (span) answer = followed(std::move(answer), std::move(span));
-  const Coding coding = preferred_coding(head.field("Accept-Encoding"));
+  const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
   return coding == Coding::identity ? std::move(answer)
                                     : packed(std::move(answer), coding, unsent_);
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+#include "runtime/url.hpp"
 
 namespace ouro::api {
 
@@ -36,6 +37,7 @@ class Handler final : public HttpHandler {
   void set_names(std::vector<std::string> names) { services_.names = std::move(names); }
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) { slow_ = slow; }
+  void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
 
  private:
   Asked asked(const HttpHead& head);
@@ -43,6 +45,7 @@ class Handler final : public HttpHandler {
 
   Services services_;
   Duration slow_{};
+  QueryPlus query_plus_ = QueryPlus::space;
   ByteBudget unpacking_;
   Unsent unsent_;
 };

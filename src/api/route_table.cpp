@@ -17,15 +17,20 @@ constexpr std::string_view writing = "w pw durability sloppy consistency timeout
 constexpr std::string_view listing =
     "prefix start end limit cursor values reverse order partial r consistency timeout";
 
+constexpr std::string_view value_headers = "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-*";
+// Repeating a request that changes nothing is always safe.
+constexpr std::string_view query_headers = "Idempotency-Key";
+
 // What is asked most stands first.
 constexpr std::array table{
-    Route{get, "/v1/kv/{bucket}/{key}", get_value, reading},
-    Route{put, "/v1/kv/{bucket}/{key}", put_value, writing, kv::value_size_max},
-    Route{del, "/v1/kv/{bucket}/{key}", delete_value, writing},
+    Route{get, "/v1/kv/{bucket}/{key}", get_value, reading, 0, "If-Match"},
+    Route{put, "/v1/kv/{bucket}/{key}", put_value, writing, kv::value_size_max, value_headers},
+    // A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
+    Route{del, "/v1/kv/{bucket}/{key}", delete_value, writing, 0, value_headers},
 
     Route{get, "/v1/kv/{bucket}", list_keys, listing},
-    Route{post, "/v1/kv/{bucket}", add_value, writing, kv::value_size_max},
-    Route{post, "/v1/batch", run_batch, "", batch_body_max},
+    Route{post, "/v1/kv/{bucket}", add_value, writing, kv::value_size_max, value_headers},
+    Route{post, "/v1/batch", run_batch, "", batch_body_max, "Idempotency-Key"},
     Route{get, "/v1/watch/{bucket}", watch_bucket, "prefix since feed timeout"},
 
     Route{get, "/v1/buckets", get_buckets},
@@ -40,11 +45,11 @@ constexpr std::array table{
     Route{get, "/v1/cluster", get_cluster},
     Route{get, "/v1/transfers", get_transfers},
     Route{post, "/v1/cluster/stage", stage_change, "", operator_body_max},
-    Route{post, "/v1/cluster/plan", plan_change, "", operator_body_max},
+    Route{post, "/v1/cluster/plan", plan_change, "", operator_body_max, query_headers},
     Route{post, "/v1/cluster/commit", commit_plan, "", operator_body_max},
     Route{post, "/v1/cluster/abort", abort_change, "", operator_body_max},
     Route{post, "/v1/cluster/double", double_arcs, "", operator_body_max},
-    Route{post, "/v1/ring/what-if", ask_what_if, "", operator_body_max},
+    Route{post, "/v1/ring/what-if", ask_what_if, "", operator_body_max, query_headers},
 
     Route{post, "/v1/hints/pause", pause_hints, "", operator_body_max},
     Route{post, "/v1/hints/resume", resume_hints, "", operator_body_max},
@@ -78,7 +83,7 @@ constexpr std::array table{
     Route{get, "/v1/log", get_document, "node level lines"},
     Route{get, "/v1/sightings", get_document, "node of"},
     Route{get, "/v1/slow", get_document, "node"},
-    Route{get, "/v1/used-buckets", get_document, "node"},
+    Route{get, "/v1/used-buckets", get_used_buckets, "node cursor"},
 };
 
 }  // namespace

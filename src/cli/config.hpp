@@ -49,6 +49,7 @@ struct Config {
   /// By which clients call it, besides its address and its host; "*": any.
   std::vector<std::string> http_names;
   bool insecure = false;             ///< Other addresses than loopback are accepted.
+  bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.
   std::string log_level = "info";

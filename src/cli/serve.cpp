@@ -55,6 +55,7 @@ node::NodeConfig node_config(const Config& config) {
   made.host = self.host;
   made.http_port = self.http_port;
   made.http_names = config.http_names;
+  made.query_plus_literal = config.query_plus_literal;
   made.peer_port = self.peer_port;
   made.memory_bytes = config.memory_mib << 20;
   made.memtable_bytes = config.memtable_mib << 20;

@@ -132,6 +132,11 @@ constexpr std::array table{
             .live = true,
             .set = set_names,
             .show = show_names},
+    plain<&Config::query_plus_literal>(
+        {.name = "query_plus_literal",
+         .kind = Kind::truth,
+         .help = "Decode \"+\" in a query string as a plus sign instead of a space.",
+         .live = true}),
     plain<&Config::read_only>({.name = "read_only",
                                .kind = Kind::truth,
                                .help = "Clients of this node may look, and change nothing.",

@@ -33,7 +33,7 @@ class ManyKeys final : public PeerHandler {
         lists_({parts.with, source_}, parts.coordinator, batches_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
                   parts.with.self, parts.run}),
-        watches_(parts.with, changes_, source_) {}
+        watches_(parts.with, changes_, source_, parts.coordinator) {}
 
   Batcher& batcher() { return batches_; }
   Lister& lister() { return lists_; }

@@ -142,6 +142,8 @@ kv_sources = files(
   'coordinator/write_path.cpp',
   'model/write_quorum.cpp',
   'coordinator/write_terms.cpp',
+  'feed/cursor_arcs.cpp',
+  'feed/cursor_issuer.cpp',
 )
 
 kv = declare_dependency(

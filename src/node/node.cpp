@@ -222,7 +222,7 @@ class Node::Impl {
     administration_->set_rate(config.transfer_bytes_per_second);
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request};
+                             config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -253,7 +253,8 @@ class Node::Impl {
                              config_.http_names,
                              {},
                              config_.spans,
-                             config_.slow_request};
+                             config_.slow_request,
+                             config_.query_plus_literal};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
     for (const auto& shard : shards_) {

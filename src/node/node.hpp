@@ -57,6 +57,7 @@ struct NodeConfig {
   std::uint16_t peer_port = 0;
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
+  bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
 
   std::size_t memory_bytes = std::size_t{512} << 20;  ///< Of the data engine, all told.
   std::size_t memtable_bytes = std::size_t{64} << 20;

@@ -13,6 +13,7 @@
 #include <string>
 #include <utility>
 #include <vector>
+#include "api/monitoring/documents/used_buckets_json.hpp"
 
 namespace ouro::node {
 namespace {
@@ -20,7 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration second = 1s, minute = 60s;
-constexpr std::size_t hot_keys_shown = 50, buckets_shown = 1000;
+constexpr std::size_t hot_keys_shown = 50;
 
 kv::Pace::Limits pace_limits(std::size_t bytes_per_second) {
   kv::Pace::Limits limits;
@@ -142,7 +143,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   documents.provide("hot-keys", [this](api::DocumentRequest) { return tell_hot_keys(); });
   if (index == 0) {
     documents.provide("liveness", [this](api::DocumentRequest) { return tell_liveness(); });
-    documents.provide("used-buckets", [this](api::DocumentRequest) { return tell_used_buckets(); });
+    documents.provide("used-buckets", [this](const api::DocumentRequest& request) {
+      return tell_used_buckets(request.parameter("cursor"));
+    });
   }
   dispatcher = std::make_unique<Dispatcher>(*many, documents);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
@@ -182,6 +185,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       trouble,
                                                       store.get()});
   http->set_slow(parts_.slow_request);
+  http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock());
 }
 
@@ -202,6 +206,7 @@ void Shard::build_for_node(const kv::HintCollaborators& with) {
 Task<void> Shard::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
+  http->set_query_plus(terms.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   governor.limit(pace_limits(terms.transfer_bytes_per_second));
   co_return;
 }
@@ -240,9 +245,11 @@ Task<std::string> Shard::tell_liveness() const {
   look.wall = loop.clock().wall();
   co_return api::liveness_json(look);
 }
-Task<std::string> Shard::tell_used_buckets() const {
+Task<std::string> Shard::tell_used_buckets(std::string cursor) const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  auto look = [&db = parts_.db, view] { return kv::buckets_here(db, *view, buckets_shown); };
+  auto look = [&db = parts_.db, view, cursor] {
+    return kv::buckets_here(db, *view, api::used_buckets_page_size + 1, cursor);
+  };
   auto looking = kv::on_lane<std::vector<std::string>>(parts_.list_lane, std::move(look));
   const Result<std::vector<std::string>> names = co_await std::move(looking);
   if (!names) co_return std::string("{}");  // the disk fails, and says so elsewhere

@@ -75,6 +75,7 @@ class Shard {
     kv::ScrubSchedule scrub = {};
     SpanSink* spans = nullptr;
     Duration slow_request = {};
+    bool query_plus_literal = false;
   };
   Shard(Loop& loop, std::size_t index, Parts parts);
 
@@ -91,6 +92,7 @@ class Shard {
     std::vector<std::string> http_names;
     std::size_t transfer_bytes_per_second = 0;
     Duration slow_request{};
+    bool query_plus_literal = false;
   };
   Task<void> change(Terms terms);
 
@@ -156,7 +158,7 @@ class Shard {
   Task<std::string> tell_slow() const;
   Task<std::string> tell_hot_keys() const;
   Task<std::string> tell_liveness() const;
-  Task<std::string> tell_used_buckets() const;
+  Task<std::string> tell_used_buckets(std::string cursor) const;
 
   Parts parts_;
   std::unique_ptr<Timer> beat_timer_;

@@ -17,6 +17,7 @@ struct Told {
   std::vector<Instant> deadlines;
   std::size_t count = 0;
   bool woken = false;
+  std::optional<kv::Failure> cursor_failure;
 };
 
 class LiteralFeed final : public kv::Feed {
@@ -28,7 +29,10 @@ class LiteralFeed final : public kv::Feed {
     co_return at < told_->changes.size() ? told_->changes[at] : kv::Changes();
   }
   void wake() override { told_->woken = true; }
-  std::string cursor() const override { return "after" + std::to_string(told_->count); }
+  Task<kv::Outcome<std::string>> cursor(Instant) override {
+    if (told_->cursor_failure) co_return *told_->cursor_failure;
+    co_return "after" + std::to_string(told_->count);
+  }
 
  private:
   std::shared_ptr<Told> told_;

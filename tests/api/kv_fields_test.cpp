@@ -34,17 +34,7 @@ TEST_CASE("the fields of a write are read in any case") {
   CHECK(fields->accept.data() == nullptr);
 }
 
-TEST_CASE("conditions that cannot be promised are refused") {
-  CHECK(refused(HttpMethod::put, "If-Match", "\"1\"") == "cas_needs_strong");
-  CHECK(refused(HttpMethod::get, "if-match", "\"1\"").empty());
-  CHECK(refused(HttpMethod::put, "If-None-Match", "*") == "cas_needs_strong");
-  CHECK(refused(HttpMethod::del, "If-Unmodified-Since", "x") == "cas_needs_strong");
-  CHECK(refused(HttpMethod::get, "If-None-Match", "*").empty());
-}
-
 TEST_CASE("what would be lost silently is refused") {
-  CHECK(refused(HttpMethod::put, "Content-Range", "bytes 0-1/2") == "unsupported_field");
-  CHECK(refused(HttpMethod::put, "Ouro-Fence", "1") == "unsupported_field");
   CHECK(refused(HttpMethod::put, "Content-Type", std::string(257, 'x')) == "bad_content_type");
   CHECK(refused(HttpMethod::put, "Content-Type", std::string(256, 'x')).empty());
   CHECK(refused(HttpMethod::put, "Idempotency-Key", "") == "bad_idempotency_key");

@@ -38,4 +38,6 @@ suites += {'api': [
     'unsent_test.cpp',
     'value_response_test.cpp',
     'watch_routes_test.cpp',
+    'request_headers_test.cpp',
+    'used_buckets_test.cpp',
   ), [api, sim, json]]}

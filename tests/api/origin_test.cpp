@@ -75,4 +75,20 @@ TEST_CASE("a person may follow a link from elsewhere, a frame and a form may not
   CHECK(visit("document", HttpMethod::post) == "foreign_origin");
 }
 
+TEST_CASE("the node's page may write through a proxy that changes Host, under a known name only") {
+  const auto write = [](std::string_view origin, std::string_view site, const char* name) {
+    Fields fields{{"Host", "127.0.0.1:7070"}, {"Origin", origin}};
+    if (!site.empty()) fields.emplace_back("Sec-Fetch-Site", site);
+    return refused(fields, {name}, HttpMethod::put);
+  };
+  CHECK(write("https://db.example:8443", "same-origin", "db.example").empty());
+  CHECK(write("https://db.example", "same-origin", "*").empty());
+  CHECK(write("http://localhost:8080", "same-origin", "other").empty());
+  CHECK(write("http://db.example:8080", "", "db.example").empty());
+  CHECK(write("https://rebound.example", "same-origin", "db.example") == "foreign_origin");
+  CHECK(write("https://db.example:9000", "same-site", "db.example") == "foreign_origin");
+  CHECK(write("http://evil.example", "", "*") == "foreign_origin");
+  CHECK(write("http://10.6.6.6", "", "db.example") == "foreign_origin");
+}
+
 }  // namespace origin_test

@@ -91,4 +91,15 @@ TEST_CASE("a watch that cannot be is refused") {
   CHECK(bench.ask(HttpMethod::get, "/v1/watch/users?since=old").status == 410);
 }
 
+TEST_CASE("a cursor that cannot be issued fails a long poll and is retried by a stream") {
+  Bench bench;
+  bench.watcher.told->cursor_failure.emplace().code = kv::FailureCode::quorum_not_met;
+  CHECK(bench.ask(HttpMethod::get, "/v1/watch/users?feed=longpoll").status == 503);
+  const HttpResponse response = bench.ask(HttpMethod::get, "/v1/watch/users");
+  CHECK(next(bench, response) == ": still here\n\n");
+  bench.watcher.told->cursor_failure.reset();
+  bench.scheduler.run_for(2s);
+  CHECK(next(bench, response).starts_with("id: after3\n"));
+}
+
 }  // namespace watch_routes_test

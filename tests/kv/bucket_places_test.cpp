@@ -109,6 +109,7 @@ TEST_CASE("buckets are known by name once they have keys, until they are dropped
   std::ranges::sort(found);
   CHECK(found == std::vector<std::string>{"a", "a longer name", "bucket", "z"});
   CHECK(buckets_here(t.a().db(), t.view(), 2)->size() == 2);
+  CHECK(*buckets_here(t.a().db(), t.view(), 2, "a") == std::vector<std::string>{"z", "bucket"});
 }
 
 TEST_CASE("a page of a small bucket reads past the others", "[places]") {

@@ -49,7 +49,7 @@ class Watching {
   /// Writes and deletes keys and remembers the latest acknowledged change of each.
   Task<void> write(Duration time) {
     const Instant end = cluster_.clock().now() + time;
-    for (unsigned i = 0; cluster_.clock().now() < end; ++i) {
+    while (cluster_.clock().now() < end) {
       const std::string key = "k" + std::to_string(random_.below(12));
       const NodeId at = some_node();
       if (cluster_.running(at)) {
@@ -87,7 +87,8 @@ class Watching {
     while (!written_ || cluster_.clock().now() - heard < 15s) {
       const NodeId at = some_node();
       if (cluster_.running(at)) {
-        const auto told = co_await cluster_.watch(at, request(since), 2s);
+        const bool long_poll = random_.one_in(2);
+        const auto told = co_await cluster_.watch(at, request(since), 2s, long_poll);
         if (told) {
           resynced = resynced || told->resync;
           if (!told->cursor.empty()) since = told->cursor;

@@ -255,8 +255,9 @@ Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove(NodeId at, kv::
 }
 
 Task<std::optional<SimCluster::Heard>> SimCluster::watch(NodeId at, kv::Watch request,
-                                                         Duration time) {
-  const auto task = [](Node& node, Clock& clock, kv::Watch watch) -> Task<std::optional<Heard>> {
+                                                         Duration time, bool long_poll) {
+  const auto task = [](Node& node, Clock& clock, kv::Watch watch,
+                       bool once) -> Task<std::optional<Heard>> {
     const Status ready = co_await node.ready();
     if (!ready) co_return std::nullopt;
     const Instant end = watch.deadline;
@@ -270,14 +271,16 @@ Task<std::optional<SimCluster::Heard>> SimCluster::watch(NodeId at, kv::Watch re
       kv::Changes changes = co_await (*feed)->next(end);
       heard.resync = heard.resync || changes.resync;
       std::ranges::move(changes.events, std::back_inserter(heard.events));
-    } while (clock.now() < end);
-    heard.cursor = (*feed)->cursor();
+    } while (!once && clock.now() < end);
+    const kv::Outcome<std::string> cursor = co_await (*feed)->cursor(clock.now() + 500ms);
+    if (!cursor) co_return std::nullopt;
+    heard.cursor = *cursor;
     co_return heard;
   };
   request.deadline = deadline(at, time);
   Clock& clock = machine(at).world().loop(0).clock();
   Task<std::optional<std::optional<Heard>>> asking =
-      ask(at, task(node(at), clock, std::move(request)), time);
+      ask(at, task(node(at), clock, std::move(request), long_poll), time);
   std::optional<std::optional<Heard>> heard = co_await std::move(asking);
   co_return heard.value_or(std::nullopt);
 }

@@ -97,8 +97,9 @@ class SimCluster final : public sim::Victims {
     std::string cursor;
     bool resync = false;  ///< Or the request's cursor is too old.
   };
-  /// Nothing, too, if the node could not begin.
-  Task<std::optional<Heard>> watch(NodeId at, kv::Watch request, Duration time);
+  /// Nothing, too, if the node could not begin. `long_poll`: return with the first changes.
+  Task<std::optional<Heard>> watch(NodeId at, kv::Watch request, Duration time,
+                                   bool long_poll = false);
 
   // As an operator, through the node on a machine; error timeout if no answer comes.
   Task<Result<cluster::Applied>> ask_to_carry_out(NodeId at, cluster::CommandBody body,

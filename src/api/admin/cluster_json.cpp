@@ -226,6 +226,12 @@ Json change_entry(const ClusterLook& look) {
           {"waits_for", waits_entry(look, lists)}};
 }
 
+std::size_t buckets_with_n(const State& state, unsigned n) {
+  return static_cast<std::size_t>(std::ranges::count_if(state.buckets, [n](const auto& entry) {
+    return !entry.second.dropped && entry.second.properties.n == n;
+  }));
+}
+
 Json audit_entry(const State& state) {
   Json list = Json::array();
   const std::size_t skipped = state.audit.size() - std::min(state.audit.size(), audit_shown);
@@ -370,7 +376,8 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
                         {"metadata", group_entry(look)},
                         {"staged", actions_entry(state, state.staged)},
                         {"change", change_entry(look)},
-                        {"audit", audit_entry(state)}});
+                        {"audit", audit_entry(state)},
+                        {"audit_truncated", state.audit.size() > audit_shown}});
 }
 
 std::string plan_json(const State& state, const cluster::TopologyPlan& plan) {
@@ -418,6 +425,7 @@ std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
     by_n.push_back({{"n", outage.n},
                     {"defaults", outage.defaults},
                     {"buckets", outage.buckets},
+                    {"buckets_truncated", outage.buckets.size() < buckets_with_n(state, outage.n)},
                     {"weakened", outage.weakened},
                     {"no_reads", outage.no_reads},
                     {"no_writes", outage.no_writes},

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -48,14 +49,6 @@ std::string policy(const DashboardPage& page, const cluster::View& view) {
   return text;
 }
 
-/// Whether a list such as "gzip;q=0.5, br" takes gzip.
-bool accepts_gzip(std::string_view accept) {
-  const std::size_t at = accept.find("gzip");
-  if (at == accept.npos) return false;
-  const std::string_view rest = accept.substr(at, accept.find(',', at) - at);
-  return !rest.ends_with("q=0") && !rest.ends_with("q=0.0");
-}
-
 }  // namespace
 
 HttpResponse dashboard_response(const DashboardPage& page, const HttpHead& head,
@@ -66,7 +59,7 @@ HttpResponse dashboard_response(const DashboardPage& page, const HttpHead& head,
                 "this build has no dashboard: configure it with -Dwebui=prebuilt, or use the "
                 "dashboard of another node"),
         asked);
-  const bool gzip = accepts_gzip(head.field("Accept-Encoding"));
+  const bool gzip = coding_quality(joined_field(head, "Accept-Encoding"), "gzip") > 0;
   const std::string etag = std::string(page.etag) + (gzip ? "-gzip" : "");
   HttpResponse response;
   response.fixed_fields = page_fields;
@@ -83,7 +76,7 @@ HttpResponse dashboard_response(const DashboardPage& page, const HttpHead& head,
 }
 
 bool wants_dashboard(const HttpHead& head) {
-  return head.field("Accept").find("text/html") != std::string_view::npos;
+  return asks_for_media(joined_field(head, "Accept"), "text/html", "application/json");
 }
 
 HttpResponse dashboard_redirect(std::string_view location, const Asked& asked) {

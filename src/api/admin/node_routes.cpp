@@ -40,10 +40,14 @@ HttpResponse get_way_to_dashboard(const Call& call) {
 }
 
 HttpResponse get_index(const Call& call) {
-  if (wants_dashboard(call.request.head)) return get_way_to_dashboard(call);
   const std::shared_ptr<const cluster::View> view = call.services.metadata.view();
   const cluster::Node* const node = view->node(call.services.self);
-  return json_response(call.asked, index_json(version(), node != nullptr ? node->name : ""));
+  HttpResponse response =
+      wants_dashboard(call.request.head)
+          ? get_way_to_dashboard(call)
+          : json_response(call.asked, index_json(version(), node != nullptr ? node->name : ""));
+  vary_by_accept(response);
+  return response;
 }
 
 }  // namespace ouro::api

@@ -209,7 +209,7 @@ class BatchReader final : public nlohmann::json_sax<Json> {
   bool too_many() const { return items_.size() > kv::batch_operations_max; }
   std::vector<BatchItem> take() { return std::move(items_); }
 
-  bool null() override { return at_ == At::item || other(); }
+  bool null() override { return at_ == At::item || at_ == At::meta || other(); }
   bool boolean(bool) override { return other(); }
   bool number_integer(number_integer_t) override { return other(); }
   bool number_float(number_float_t, const string_t&) override { return other(); }
@@ -279,6 +279,7 @@ class BatchReader final : public nlohmann::json_sax<Json> {
   /// Something that has no meaning where it stands.
   bool other() {
     if (at_ == At::item) reader_.fail("\"" + name_ + "\" must be a string or a whole number");
+    if (at_ == At::meta) reader_.fail("metadata \"" + meta_name_ + "\" must be a string");
     if (at_ == At::operations) items_.push_back(reader_.take());
     return at_ != At::nowhere && !too_many();
   }

@@ -8,11 +8,14 @@
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
+#include "api/http/digest.hpp"
+#include "base/base64.hpp"
 
 namespace ouro::api {
 namespace {
@@ -58,7 +61,7 @@ HttpRequest request_of(const Call& batch, const BatchItem& item) {
 }
 
 Asked asked_of(const Call& batch, const BatchItem& item) {
-  return {item.method, batch.asked.request_id, batch.asked.trace};
+  return {item.method, batch.asked.request_id, batch.asked.trace, true};
 }
 
 Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response) {
@@ -140,14 +143,30 @@ void refuse(const Call& batch, const Keys& keys, const Problem& problem) {
       *place.response = problem_response(problem, asked_of(batch, *place.item));
 }
 
+/// Gives each write that has no idempotency key one made of the batch's and its index.
+Task<void> share_idempotency_key(std::string key, std::vector<BatchItem>& items) {
+  constexpr std::string_view field = "Idempotency-Key";
+  SharedBytes bytes(std::move(key));
+  const std::string digest = co_await sha256(std::move(bytes));
+  const std::string stem = encode_base64(digest, Base64::url) + ".";
+  const auto is_key = [field](const auto& each) { return each.first == field; };
+  for (std::size_t i = 0; i < items.size(); ++i)
+    if (items[i].method != HttpMethod::get && std::ranges::none_of(items[i].fields, is_key))
+      items[i].fields.emplace_back(field, stem + std::to_string(i));
+}
+
 }  // namespace
 
 Task<HttpResponse> run_batch(Call call) {
-  const Checked<std::vector<BatchItem>> items = read_batch(call.request.body);
+  const Checked<KvFields> fields = read_fields(call.request.head);
+  if (!fields) co_return problem_response(fields.error(), call.asked);
+  Checked<std::vector<BatchItem>> items = read_batch(call.request.body);
   if (!items) co_return problem_response(items.error(), call.asked);
   std::size_t size = 0;
   for (const BatchItem& item : *items) size += item.value.size();
   if (size > kv::batch_size_max) co_return problem_response(too_large(), call.asked);
+  if (!fields->idempotency_key.empty())
+    co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
 
   std::vector<HttpResponse> responses(items->size());
   Keys keys;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -35,21 +36,6 @@ constexpr std::array known{
     Known{"Prefer", &KvFields::prefer},
 };
 
-/// What has no place in KvFields because a write cannot obey it.
-std::optional<Problem> problem_with_write(std::string_view name) {
-  for (const std::string_view condition : {"If-Match", "If-None-Match", "If-Unmodified-Since"})
-    if (same_ignoring_case(name, condition))
-      return Problem(400, "cas_needs_strong",
-                     std::string(condition) +
-                         " cannot be promised by this bucket, whose writes may be concurrent: send "
-                         "the Ouro-Context of your last read instead");
-  for (const std::string_view field : {"Ouro-Fence", "Ouro-Expires", "Content-Range"})
-    if (same_ignoring_case(name, field))
-      return Problem(400, "unsupported_field",
-                     std::string(field) + " is not supported: send the request without it");
-  return std::nullopt;
-}
-
 Problem repeated(std::string_view name) {
   if (name == "Ouro-Context")
     return Problem(400, "bad_context", "Ouro-Context is given twice: send the latest only");
@@ -78,6 +64,10 @@ std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::s
   });
   if (key.empty())
     return Problem(400, "bad_meta", "Ouro-Meta- wants a name behind it, such as Ouro-Meta-Author");
+  if (!is_meta_name(key))
+    return Problem(400, "bad_meta",
+                   "metadata name \"" + meta_name_in_header(key.substr(0, 80)) +
+                       "\" is not a valid header name: use letters, digits and !#$%&'*+-.^_`|~");
   add_meta(fields.meta, key, value);
   return std::nullopt;
 }
@@ -108,8 +98,6 @@ Checked<KvFields> read_fields(const HttpHead& head) {
   KvFields fields;
   for (const auto& [name, value] : head.fields) {
     std::optional<Problem> problem;
-    if (writes) problem = problem_with_write(name);
-    if (problem) return *std::move(problem);
     const Checked<bool> kept = keep(fields, name, value);
     if (!kept) return kept.error();
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
@@ -122,11 +110,11 @@ Checked<KvFields> read_fields(const HttpHead& head) {
   return fields;
 }
 
-bool names_etag(std::string_view etags, std::string_view etag) {
+bool names_etag(std::string_view etags, std::string_view etag, EtagComparison comparison) {
   while (!etags.empty()) {
     std::string_view item = next_item(etags);
     if (item == "*") return true;
-    if (item.starts_with("W/")) item.remove_prefix(2);
+    if (comparison == EtagComparison::weak && item.starts_with("W/")) item.remove_prefix(2);
     if (item.size() == etag.size() + 2 && item.front() == '"' && item.back() == '"' &&
         item.substr(1, etag.size()) == etag)
       return true;
@@ -135,17 +123,7 @@ bool names_etag(std::string_view etags, std::string_view etag) {
 }
 
 bool accepts(std::string_view accept, std::string_view type) {
-  if (trimmed(accept).empty()) return true;
-  const std::string_view family = type.substr(0, type.find('/') + 1);
-  while (!accept.empty()) {
-    std::string_view item = next_item(accept);
-    const std::string_view named = next_item(item, ';');
-    const bool any =
-        named.ends_with("/*") &&
-        (named == "*/*" || same_ignoring_case(named.substr(0, named.size() - 1), family));
-    if (any || same_ignoring_case(named, type)) return true;
-  }
-  return false;
+  return media_quality(accept, type) > 0;
 }
 
 bool prefers(std::string_view prefer, std::string_view preference) {

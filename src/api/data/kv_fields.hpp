@@ -1,7 +1,7 @@
-// Which header fields of a request for a key matter, and which cannot be obeyed?
+// Which header fields of a request for a key matter?
 //
-// Pure. Refuses by name whatever Ouro would otherwise have to ignore although the client relies on
-// it.
+// Pure. Every write of a value, alone or in a batch, is validated here. Headers that a route cannot
+// obey were refused before (api/http/header_policy.hpp).
 #pragma once
 
 #include "api/http/problem.hpp"
@@ -36,13 +36,15 @@ struct KvFields {
   std::string meta;  ///< What Ouro-Meta-* fields say, as value_meta.hpp has it.
 };
 
-/// Problems: cas_needs_strong (If-Match and other conditions on writes, which buckets with
-/// concurrent values cannot keep), bad_content_type, bad_context, bad_idempotency_key, bad_meta,
-/// repeated_field, unsupported_field (400).
+/// Problems: bad_content_type, bad_context, bad_idempotency_key, bad_meta, repeated_field (400).
 Checked<KvFields> read_fields(const HttpHead& head);
 
+/// RFC 9110, 8.8.3.2: under strong comparison a weak tag (W/"...") matches nothing.
+enum class EtagComparison : bool { weak, strong };
+
 /// True when the list `etags` of If-Match or If-None-Match has `etag` (without quotes) or is "*".
-bool names_etag(std::string_view etags, std::string_view etag);
+bool names_etag(std::string_view etags, std::string_view etag,
+                EtagComparison comparison = EtagComparison::weak);
 
 /// True when a client that sent `accept` (null or empty: anything) can be given `type`, such as
 /// "application/json".

@@ -30,7 +30,7 @@ std::optional<std::size_t> position(std::string_view digits) {
 
 Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified) {
   if (fields.if_match.data() != nullptr) {
-    if (!names_etag(fields.if_match, etag)) return Precondition::failed;
+    if (!names_etag(fields.if_match, etag, EtagComparison::strong)) return Precondition::failed;
   } else if (fields.if_unmodified_since.data() != nullptr) {
     if (modified_since(fields.if_unmodified_since, modified) == true) return Precondition::failed;
   }

@@ -11,6 +11,10 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include "api/data/kv_fields.hpp"
+#include "api/http/digest.hpp"
+#include "api/http/location.hpp"
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -100,7 +104,7 @@ class Lines final : public HttpBodySource {
 };
 
 bool wants_lines(const HttpHead& head) {
-  return head.field("Accept").find("application/x-ndjson") != std::string_view::npos;
+  return asks_for_media(joined_field(head, "Accept"), "application/x-ndjson", "application/json");
 }
 
 bool has_limit(const Query& query) {
@@ -116,6 +120,7 @@ Task<HttpResponse> list_keys(Call call) {
   if (wants_lines(call.request.head)) {
     HttpResponse response = new_response(200, call.asked);
     response.set("Content-Type", "application/x-ndjson");
+    vary_by_accept(response);
     const std::optional<std::size_t> left =
         has_limit(call.query) ? std::optional(list->limit) : std::nullopt;
     if (call.asked.method == HttpMethod::head) co_return response;
@@ -130,15 +135,29 @@ Task<HttpResponse> list_keys(Call call) {
   const kv::Outcome<kv::Listing> listing = co_await with.lister.list(*std::move(list));
   if (!listing) co_return problem_response(problem_with_list(listing.error()), call.asked);
   HttpResponse response = json_response(call.asked, listing_json(*listing, values));
+  vary_by_accept(response);
   call.unsent.count(response, call.asked);
   co_return response;
 }
 
 Task<HttpResponse> add_value(Call call) {
-  call.name.key = new_key(call.services.clock.wall(), call.services.random);
-  const std::string place = "/v1/kv/" + call.name.bucket + "/" + call.name.key;
+  const Checked<KvFields> fields = read_fields(call.request.head);
+  if (!fields) co_return problem_response(fields.error(), call.asked);
+  if (fields->idempotency_key.empty()) {
+    call.name.key = new_key(call.services.clock.wall(), call.services.random);
+  } else {
+    // A retry must reach the key of the first attempt, which is where its receipt is.
+    SharedBytes name(call.name.bucket + "/" + std::string(fields->idempotency_key));
+    const std::string digest = co_await sha256(std::move(name));
+    call.name.key = key_from_digest(digest);
+  }
+  const std::string place =
+      location_for(call.request.head, "/v1/kv/" + call.name.bucket + "/" + call.name.key);
   HttpResponse response = co_await put_value(std::move(call));
-  if (response.status < 300) response.set("Location", place);
+  if (response.status < 300) {
+    response.status = 201;  // also for a retry, which finds the key there
+    response.set("Location", place);
+  }
   co_return response;
 }
 

@@ -6,7 +6,9 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 
+#include <algorithm>
 #include <utility>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -36,12 +38,14 @@ void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned an
 Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
 
 /// What is kept beside a value: Ouro-Expires, Ouro-Meta-* and Repr-Digest.
-void set_kept_fields(HttpResponse& response, const kv::FoundValue& value) {
+void set_kept_fields(HttpResponse& response, const kv::FoundValue& value, bool in_batch = false) {
   if (value.expires != 0) response.set("Ouro-Expires", rfc3339(value.expires));
   if (value.meta.empty()) return;
   for (const MetaItem& item : read_meta(value.meta)) {
     if (item.is_users())
-      response.set("Ouro-Meta-" + std::string(item.name), std::string(item.value));
+      response.set(
+          "Ouro-Meta-" + (in_batch ? std::string(item.name) : meta_name_in_header(item.name)),
+          std::string(item.value));
     else if (item.name == meta_sha256)
       response.set("Repr-Digest", digest_field(item.value));
   }
@@ -88,17 +92,17 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   kv::FoundValue& value = found.values.front();
   const Precondition verdict = judge(fields, value.etag, value.modified);
   if (verdict == Precondition::failed) return precondition_failed(asked);
-  const auto range = wanted_range(fields, value.etag, value.value.size());
-  if (range && range->size == 0 && asked.method == HttpMethod::get)
-    return unsatisfiable(value.value.size(), asked);
   const bool unchanged = verdict == Precondition::not_modified;
+  const auto range = wanted_range(fields, value.etag, value.value.size());
+  if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
+    return unsatisfiable(value.value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
   response.set("ETag", quoted(value.etag));
   response.set("Last-Modified", http_date(value.modified));
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
   response.set("Content-Type", std::move(value.content_type));
-  set_kept_fields(response, value);
+  set_kept_fields(response, value, asked.in_batch);
   serve(response, value, fields, asked);
   return response;
 }
@@ -116,6 +120,13 @@ std::string boundary_for(const kv::Found& found, const Asked& asked) {
   return boundary;
 }
 
+/// A batch can store line breaks in a content type or metadata; they must not end a header line.
+std::string without_controls(std::string text) {
+  const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
+  std::ranges::replace_if(text, is_control, ' ');
+  return text;
+}
+
 HttpResponse multipart(const kv::Found& found, const Asked& asked) {
   const std::string boundary = boundary_for(found, asked);
   std::string body;
@@ -127,7 +138,7 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
     set_kept_fields(part, value);
     body.append("--").append(boundary).append("\r\n");
     for (const auto& [name, text] : part.fields)
-      body.append(name).append(": ").append(text).append("\r\n");
+      body.append(name).append(": ").append(without_controls(text)).append("\r\n");
     body.append("\r\n").append(value.value.view()).append("\r\n");
   }
   body.append("--").append(boundary).append("--\r\n");
@@ -139,7 +150,8 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
 
 HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Asked& asked) {
   HttpResponse response;
-  if (accepts(fields.accept, "application/json")) {
+  const unsigned json_quality = media_quality(fields.accept, "application/json");
+  if (json_quality > 0 && json_quality >= media_quality(fields.accept, "multipart/mixed")) {
     response = json_response(asked, siblings_json(found), 300);
   } else if (accepts(fields.accept, "multipart/mixed")) {
     response = multipart(found, asked);
@@ -151,6 +163,7 @@ HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Aske
             "PUT the merged value with the Ouro-Context of this answer");
     response = problem_response(problem, asked);
   }
+  vary_by_accept(response);
   response.set("Ouro-Siblings", std::to_string(found.values.size()));
   set_answer_fields(response, found, found.answered);
   return response;

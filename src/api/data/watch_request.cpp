@@ -33,7 +33,7 @@ Checked<WatchTerms> read_watch(const Call& call) {
   WatchTerms terms;
   terms.watch.bucket = call.name.bucket;
   terms.watch.deadline = call.request.received + begin_time;
-  terms.timeout = 60s;
+  terms.timeout = 55s;  // proxies commonly give up on a silent request after 60 s
   for (const auto& [name, value] : call.query)
     if (auto problem = read_one(name, value, terms)) return *std::move(problem);
   const std::string_view last = call.request.head.field("Last-Event-ID");

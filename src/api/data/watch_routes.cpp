@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 constexpr Duration heartbeat = 15s;
 // A cursor of a large ring has kilobytes: not after every change.
 constexpr Duration cursor_interval = 1s;
+constexpr Duration cursor_timeout = 2s;
 
 /// The events, made as fast as the client takes them.
 class EventStream final : public HttpBodySource {
@@ -34,9 +35,10 @@ class EventStream final : public HttpBodySource {
     ended_ = ended_ || !changes.ended.empty();
     moved_ = moved_ || !text.empty();
     if (cursor_is_due()) {
-      text += cursor_event(feed_->cursor());
+      const kv::Outcome<std::string> cursor = co_await feed_->cursor(clock_.now() + cursor_timeout);
+      if (cursor) text += cursor_event(*cursor);
       cursor_told_ = clock_.now();
-      moved_ = false;
+      moved_ = !cursor;  // the client's last cursor stays valid until the next attempt
     }
     said_all_ = ended_;
     if (text.empty()) text = ": still here\n\n";
@@ -72,10 +74,14 @@ Task<HttpResponse> watch_bucket(Call call) {
   if (!feed) co_return problem_response(problem_of(feed.error()), call.asked);
   if (terms->long_poll) {
     const kv::Changes changes = co_await (*feed)->next(with.clock.now() + terms->timeout);
-    co_return json_response(call.asked, changes_json(changes, (*feed)->cursor()));
+    const kv::Outcome<std::string> cursor =
+        co_await (*feed)->cursor(with.clock.now() + cursor_timeout);
+    if (!cursor) co_return problem_response(problem_of(cursor.error()), call.asked);
+    co_return json_response(call.asked, changes_json(changes, *cursor));
   }
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "text/event-stream");
+  response.set("X-Accel-Buffering", "no");  // or nginx would hold events back
   if (call.asked.method != HttpMethod::head)
     response.stream = std::make_shared<EventStream>(std::move(*feed), with.clock);
   co_return response;

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <memory>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -124,16 +125,17 @@ class Zstd final : public Stream {
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
 
-enum class Outcome : std::uint8_t { done, bad, too_large };
+enum class Outcome : std::uint8_t { done, bad, too_large, no_memory };
 
 /// Runs all of `bytes` through `stream` into `out`, which gets at most `size_max` bytes.
 Task<Outcome> run_all(std::unique_ptr<Stream> stream, SharedBytes bytes, std::string& out,
-                      std::size_t size_max) {
+                      std::size_t size_max, ByteHold* hold = nullptr) {
   std::string_view rest = bytes;
   for (;;) {
     const std::size_t made = out.size();
     const std::size_t room =
-        std::min(std::clamp(4 * rest.size(), room_min, step), size_max + 1 - made);
+        std::min(std::clamp(std::max(4 * rest.size(), made), room_min, step), size_max + 1 - made);
+    if (hold != nullptr && !hold->resize(made + room)) co_return Outcome::no_memory;
     out.resize(made + room);
     char* end = out.data() + made;
     const Progress progress = stream->run(rest, end, room);
@@ -171,7 +173,6 @@ bool pays(HttpResponse& response) {
 /// The tag and the digest of the value are not those of its packed form.
 void tell_coding(HttpResponse& response, Coding coding) {
   response.set("Content-Encoding", coding == Coding::gzip ? "gzip" : "zstd");
-  response.set("Vary", "Accept-Encoding");
   if (std::string* const etag = find_field(response, "ETag")) etag->insert(0, "W/");
   std::erase_if(response.fields, [](const auto& field) { return field.first == "Repr-Digest"; });
 }
@@ -187,37 +188,34 @@ std::optional<Coding> coding_named(std::string_view content_encoding) {
 }
 
 Coding preferred_coding(std::string_view accept_encoding) {
-  Coding best = Coding::identity;
-  while (!accept_encoding.empty()) {
-    std::string_view item = next_item(accept_encoding);
-    const std::optional<Coding> coding = coding_named(next_item(item, ';'));
-    const std::string_view quality = trimmed(item);
-    const bool refused =
-        quality.starts_with("q=0") && quality.find_first_of("123456789") == quality.npos;
-    if (coding && !refused) best = std::max(best, *coding);
-  }
-  return best;
+  if (accept_encoding.empty()) return Coding::identity;
+  const unsigned gzip = coding_quality(accept_encoding, "gzip");
+  const unsigned zstd = coding_quality(accept_encoding, "zstd");
+  if (gzip == 0 && zstd == 0) return Coding::identity;
+  return zstd >= gzip ? Coding::zstd : Coding::gzip;
 }
 
-std::size_t unpacked_max(std::size_t packed, std::size_t size_max) {
-  constexpr std::size_t free = 64 << 10;
-  constexpr std::size_t ratio = 1100;  // a little above the best that gzip can do
-  return std::min(size_max, std::max(free, packed * ratio));
-}
-
-Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max) {
+Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max,
+                                  ByteHold* hold) {
   std::unique_ptr<Stream> stream;
   if (coding == Coding::gzip)
     stream = std::make_unique<Gunzip>();
   else
     stream = std::make_unique<Unzstd>();
   std::string out;
-  const Outcome outcome = co_await run_all(std::move(stream), std::move(packed), out, size_max);
+  const Outcome outcome =
+      co_await run_all(std::move(stream), std::move(packed), out, size_max, hold);
+  if (outcome == Outcome::no_memory) {
+    Problem problem(503, "overloaded", "too many compressed bodies arrive at once: try again");
+    problem.retryable = true;
+    problem.retry_after = 1;
+    co_return problem;
+  }
   if (outcome == Outcome::bad)
     co_return Problem(400, "bad_encoding", "the body is not what its Content-Encoding says");
   if (outcome == Outcome::too_large)
     co_return Problem(413, "value_too_large",
-                      "the value becomes more than " + std::to_string(size_max) +
+                      "the body becomes more than " + std::to_string(size_max) +
                           " bytes when unpacked: send it without Content-Encoding, or in parts");
   co_return SharedBytes(std::move(out));
 }

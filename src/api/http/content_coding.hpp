@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include "api/http/byte_budget.hpp"
 
 namespace ouro::api {
 
@@ -25,11 +26,10 @@ std::optional<Coding> coding_named(std::string_view content_encoding);
 /// What a client that sent `accept_encoding` likes best; identity without one.
 Coding preferred_coding(std::string_view accept_encoding);
 
-/// The most that `packed` bytes may become. Beyond a thousand times their size they are a trap.
-std::size_t unpacked_max(std::size_t packed, std::size_t size_max);
-
-/// Problems: bad_encoding (400), value_too_large (413) beyond `size_max` bytes.
-Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max);
+/// `hold`, if given, grows with the output. Problems: bad_encoding (400), value_too_large (413)
+/// beyond `size_max` bytes, overloaded (503) if `hold` cannot grow.
+Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max,
+                                  ByteHold* hold = nullptr);
 
 /// Packs the body of what `answer` gives, where that pays: text of some size, or a stream of it.
 /// What comes out counts as unsent.

@@ -69,21 +69,29 @@ Checked<std::optional<Named>> read_digest(std::string_view item) {
   return std::optional(Named{algorithm, *std::move(digest)});
 }
 
-}  // namespace
-
-Task<std::string> sha256(SharedBytes bytes) {
-  return hash(algorithm_named("sha-256"), std::move(bytes));
+/// One "md5=base64" of a Digest field.
+Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
+  static const EVP_MD* const md5 = EVP_MD_fetch(nullptr, "MD5", nullptr);
+  static const EVP_MD* const sha1 = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  const std::string_view name = next_item(item, '=');
+  const EVP_MD* algorithm = algorithm_named(name);
+  if (same_ignoring_case(name, "md5")) algorithm = md5;
+  if (same_ignoring_case(name, "sha")) algorithm = sha1;
+  if (algorithm == nullptr) return std::optional<Named>();
+  Result<std::string> digest = decode_base64(item, Base64::standard);
+  if (!digest || digest->size() != static_cast<std::size_t>(EVP_MD_get_size(algorithm)))
+    return Problem(400, "bad_digest", "the digest in Digest or Content-MD5 must be in base64");
+  return std::optional(Named{algorithm, *std::move(digest)});
 }
 
-std::string digest_field(std::string_view sha256) {
-  return "sha-256=:" + encode_base64(sha256, Base64::standard) + ":";
-}
+using DigestReader = Checked<std::optional<Named>> (*)(std::string_view);
 
-Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field) {
+Task<Checked<std::string>> compare_digests(SharedBytes bytes, std::string_view field,
+                                           DigestReader read_item) {
   std::string known;
   bool compared = false;
   while (!field.empty()) {
-    const Checked<std::optional<Named>> read = read_digest(next_item(field));
+    const Checked<std::optional<Named>> read = read_item(next_item(field));
     if (!read) co_return read.error();
     if (!*read) continue;
     const Named& named = **read;
@@ -98,6 +106,24 @@ Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view fiel
   if (!compared)
     co_return Problem(400, "bad_digest", "of all digests only sha-256 and sha-512 can be compared");
   co_return known;
+}
+
+}  // namespace
+
+Task<std::string> sha256(SharedBytes bytes) {
+  return hash(algorithm_named("sha-256"), std::move(bytes));
+}
+
+std::string digest_field(std::string_view sha256) {
+  return "sha-256=:" + encode_base64(sha256, Base64::standard) + ":";
+}
+
+Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field) {
+  return compare_digests(std::move(bytes), field, read_digest);
+}
+
+Task<Checked<std::string>> check_legacy_digest(SharedBytes bytes, std::string_view field) {
+  return compare_digests(std::move(bytes), field, read_legacy_digest);
 }
 
 bool wants_sha256(std::string_view field) {

@@ -21,6 +21,9 @@ std::string digest_field(std::string_view sha256);
 /// or without any of the two), digest_mismatch (400).
 Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field);
 
+/// The same for the obsolete Digest field (RFC 3230): "md5=base64", also sha, sha-256 and sha-512.
+Task<Checked<std::string>> check_legacy_digest(SharedBytes bytes, std::string_view field);
+
 /// True when a Want-Repr-Digest field asks for SHA-256.
 bool wants_sha256(std::string_view field);
 

@@ -57,6 +57,18 @@ bool is_members(std::string_view origin, const cluster::View& view) {
   });
 }
 
+/// The node's own page behind a proxy, which replaces Host or drops its port. The browser vouches
+/// for that with Sec-Fetch-Site; the name is checked in place of Host, against DNS rebinding. Over
+/// plain HTTP browsers omit Sec-Fetch-Site, and then only a name that the operator listed will do.
+bool is_proxied_page(std::string_view origin, std::string_view site, const cluster::View& view,
+                     std::span<const std::string> names) {
+  const std::string_view host = without_port(authority(origin));
+  if (site == "same-origin") return is_ours(host, view, names);
+  return site.empty() && std::ranges::any_of(names, [host](std::string_view name) {
+           return name != "*" && same_ignoring_case(name, host);
+         });
+}
+
 /// A link to this node on somebody's page: the user sees the answer, the page does not.
 bool is_visit(const HttpHead& head) {
   return head.method == HttpMethod::get && head.field("Sec-Fetch-Mode") == "navigate" &&
@@ -76,14 +88,16 @@ std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::
   if (!host.empty() && !is_ours(without_port(host), view, names))
     return foreign_host(without_port(host));
   const bool own_page =
-      !origin.empty() && (same_ignoring_case(authority(origin), host) || is_members(origin, view));
+      !origin.empty() && (same_ignoring_case(authority(origin), host) || is_members(origin, view) ||
+                          is_proxied_page(origin, site, view, names));
   const bool from_elsewhere =
       !own_page && (!origin.empty() || site == "cross-site" || site == "same-site");
   if (!from_elsewhere || is_visit(head)) return std::nullopt;
   return Problem(
       403, "foreign_origin",
       "pages of other origins may not use this node: send the request from a program, or "
-      "from a page of this node");
+      "from a page of this node; if the dashboard is behind a proxy, start the node with "
+      "--http-name and the host name that the browser shows");
 }
 
 }  // namespace ouro::api

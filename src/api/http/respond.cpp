@@ -12,9 +12,16 @@ namespace {
 // A stored value is shown by browsers as what it says it is, so none of these answers may run
 // scripts or be taken for another type (OWASP: content sniffing, stored cross-site scripting).
 constexpr std::string_view fixed_fields =
+    "Vary: Accept-Encoding\r\n"
     "X-Content-Type-Options: nosniff\r\n"
     "Cache-Control: no-store\r\n"
     "Content-Security-Policy: default-src 'none'; sandbox\r\n";
+constexpr std::string_view negotiated_fields =
+    "Vary: Accept, Accept-Encoding\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Cache-Control: no-store\r\n"
+    "Content-Security-Policy: default-src 'none'; sandbox\r\n";
+static_assert(negotiated_fields.ends_with(fixed_fields.substr(fixed_fields.find('\n'))));
 
 constexpr std::size_t fields_of_value = 10;  // as many as the answer to a GET mostly has
 
@@ -41,6 +48,8 @@ HttpResponse new_response(unsigned status, const Asked& asked) {
   if (asked.trace.known()) response.set("traceresponse", traceparent(asked.trace));
   return response;
 }
+
+void vary_by_accept(HttpResponse& response) { response.fixed_fields = negotiated_fields; }
 
 void set_body(HttpResponse& response, const Asked& asked, SharedBytes body) {
   if (asked.method == HttpMethod::head)

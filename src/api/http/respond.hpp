@@ -18,10 +18,14 @@ struct Asked {
   HttpMethod method = HttpMethod::get;
   std::string request_id;
   TraceContext trace{};
+  bool in_batch = false;  ///< The header fields of the response become JSON, and are not sent.
 };
 
 /// A response with the fields that all have: X-Request-Id and the security headers.
 HttpResponse new_response(unsigned status, const Asked& asked);
+
+/// Adds Accept to the Vary field of a response from new_response(), which names Accept-Encoding.
+void vary_by_accept(HttpResponse& response);
 
 /// Gives `body` to the response, or for HEAD only announces its size.
 void set_body(HttpResponse& response, const Asked& asked, SharedBytes body);

@@ -31,8 +31,9 @@ struct Call {
   kv::KeyName name;  ///< Of the path: decoded, and within the bounds of kv/request.hpp.
   Query query;       ///< Decoded; only names that the route has.
   Asked asked;
-  ByteBudget& unpacking;  ///< What packed bodies may become.
-  const Unsent& unsent;   ///< Counts the bodies of answers that may be large.
+  ByteBudget& unpacking;      ///< What packed bodies may become.
+  const Unsent& unsent;       ///< Counts the bodies of answers that may be large.
+  std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };
 
 /// What a route does: with waiting, or at once.
@@ -55,6 +56,9 @@ struct Route {
   /// Of the query, separated by spaces; others are refused. "*": any, the page reads them.
   std::string_view parameters{};
   std::uint64_t body_max = 0;  ///< 0: a request has no body.
+  /// The restricted headers (header_policy.hpp) that it takes, separated by spaces; others are
+  /// refused.
+  std::string_view headers{};
 };
 
 /// All routes of a node.

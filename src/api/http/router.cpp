@@ -187,8 +187,8 @@ const Route* route_of(HttpMethod method, std::string_view target) {
   return nullptr;
 }
 
-Checked<Named> read_target(const Match& match, std::string_view target) {
-  Result<Target> parsed = parse_target(origin_form(target));
+Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
+  Result<Target> parsed = parse_target(origin_form(target), plus);
   if (!parsed) return bad_target(parsed.error().message);
   if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
   Named named{{}, std::move(parsed->query)};

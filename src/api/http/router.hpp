@@ -7,6 +7,7 @@
 #include "api/http/route.hpp"
 
 #include <string_view>
+#include "runtime/url.hpp"
 
 namespace ouro::api {
 
@@ -34,6 +35,7 @@ struct Named {
 };
 
 /// Problems: bad_target, bad_bucket, key_missing, bad_parameter (400), key_too_long (414).
-Checked<Named> read_target(const Match& match, std::string_view target);
+Checked<Named> read_target(const Match& match, std::string_view target,
+                           QueryPlus plus = QueryPlus::space);
 
 }  // namespace ouro::api

@@ -1,8 +1,34 @@
 #include "api/http/value_meta.hpp"
 
+#include <algorithm>
 #include "base/coding.hpp"
+#include "runtime/url.hpp"
 
 namespace ouro::api {
+namespace {
+
+bool is_token_character(char c) {
+  constexpr std::string_view punctuation = "!#$%&'*+-.^_`|~";
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+         punctuation.find(c) != std::string_view::npos;
+}
+
+}  // namespace
+
+bool is_meta_name(std::string_view name) {
+  return !name.empty() && std::ranges::all_of(name, is_token_character);
+}
+
+std::string meta_name_in_header(std::string_view name) {
+  std::string text;
+  for (const char& c : name) {
+    if (is_token_character(c))
+      text += c;
+    else
+      text += percent_encode({&c, 1}, false);
+  }
+  return text;
+}
 
 void add_meta(std::string& meta, std::string_view name, std::string_view value) {
   put_sized(meta, name);

@@ -20,6 +20,13 @@ struct MetaItem {
 /// The SHA-256 of the value, 32 bytes.
 constexpr std::string_view meta_sha256 = ":sha-256";
 
+/// Whether a client may store an item of this name: an HTTP token (RFC 9110, 5.6.2).
+bool is_meta_name(std::string_view name);
+
+/// `name` with the bytes that a header name cannot hold percent-encoded. Stored values may have
+/// such names.
+std::string meta_name_in_header(std::string_view name);
+
 /// Appends an item.
 void add_meta(std::string& meta, std::string_view name, std::string_view value);
 

@@ -11,6 +11,7 @@
 #include <array>
 #include <charconv>
 #include <optional>
+#include "cli/commands/used_buckets.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -55,20 +56,13 @@ std::string properties_text(const Json& properties) {
 }
 
 /// Those that have keys and no properties of their own.
-std::vector<std::string> unconfigured(const Json& document, const Json& used) {
-  std::vector<std::string> names;
-  for (const Json& bucket : used.value("buckets", Json::array()))
-    names.push_back(bucket.at("name"));
-  std::erase_if(names, [&document](const std::string& name) {
-    const Json& known = document.at("buckets");
-    return std::ranges::any_of(known,
-                               [&name](const Json& each) { return each.at("name") == name; });
-  });
-  std::ranges::sort(names);
-  return names;
+std::set<std::string> unconfigured(const Json& document, std::set<std::string> used) {
+  for (const Json& bucket : document.at("buckets"))
+    used.erase(bucket.at("name").get<std::string>());
+  return used;
 }
 
-std::string list_text(const Json& document, const Json& used) {
+std::string list_text(const Json& document, const std::set<std::string>& used) {
   constexpr std::array<const char*, 8> shown{"n",   "r",          "w",     "conflict",
                                              "ttl", "durability", "watch", "placement"};
   std::vector<std::vector<std::string>> rows{{"BUCKET"}};
@@ -91,18 +85,27 @@ std::string list_text(const Json& document, const Json& used) {
   return aligned(rows);
 }
 
+std::string list_json(Json document, const UsedBucketNames& used) {
+  const std::set<std::string> names = unconfigured(document, used.names);
+  document["unconfigured"] = names;
+  document["partial"] = used.partial;
+  return document.dump() + "\n";
+}
+
 int list_buckets(const Reach& reach) {
-  Json used = Json::object();
-  if (!reach.json && !reach.curl) {
-    const auto keep = [&used](const Json& document) {
-      used = document;
-      return std::string();
-    };
-    if (const int code = ask_and_print(reach, {"GET", "/v1/used-buckets"}, keep); code != done)
-      return code;
-  }
-  return ask_and_print(reach, {"GET", "/v1/buckets"},
-                       [&used](const Json& document) { return list_text(document, used); });
+  if (reach.curl) return ask_and_print(reach, {"GET", "/v1/buckets"}, {});
+  Result<client::Client> client = client_for(reach);
+  if (!client) return tell_failure(client.error(), false);
+  const UsedBucketNames used = fetch_used_buckets(*client, reach);
+  if (used.failure) return tell_failure(*used.failure, false);
+  if (used.partial)
+    say("warning: buckets without properties of their own may be missing: a node did not respond, "
+        "or runs a version that reports only 1000");
+  Reach rendered = reach;
+  rendered.json = false;
+  return ask_and_print(rendered, {"GET", "/v1/buckets"}, [&](const Json& document) {
+    return reach.json ? list_json(document, used) : list_text(document, used.names);
+  });
 }
 
 /// "ttl=3600" as a member of a JSON object: numbers and truth values are what they look like.

@@ -14,6 +14,7 @@
 #include <fstream>
 #include <set>
 #include <utility>
+#include "cli/commands/used_buckets.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -101,17 +102,15 @@ void add_completion(CLI::App& app, Chosen& chosen) {
 int list_names(const Reach& reach, const std::string& what) {
   Result<client::Client> client = client_for(reach);
   if (!client) return failed;
-  const std::vector<std::string> targets =
-      what == "nodes" ? std::vector<std::string>{"/v1/cluster"}
-                      : std::vector<std::string>{"/v1/buckets", "/v1/used-buckets"};
+  const bool nodes = what == "nodes";
+  const auto answer = client->fetch(nodes ? "/v1/cluster" : "/v1/buckets",
+                                    std::chrono::milliseconds(reach.timeout_ms));
+  const Json document = answer ? Json::parse(answer->body, nullptr, false) : Json();
+  if (!document.is_object()) return failed;
   std::set<std::string> names;
-  for (const std::string& target : targets) {
-    const auto answer = client->fetch(target, std::chrono::milliseconds(reach.timeout_ms));
-    const Json document = answer ? Json::parse(answer->body, nullptr, false) : Json();
-    if (!document.is_object()) return failed;
-    for (const Json& entry : document.value(what == "nodes" ? "members" : "buckets", Json::array()))
-      names.insert(entry.value("name", ""));
-  }
+  if (!nodes) names = fetch_used_buckets(*client, reach).names;
+  for (const Json& entry : document.value(nodes ? "members" : "buckets", Json::array()))
+    names.insert(entry.value("name", ""));
   for (const std::string& name : names) fmt::print("{}\n", name);
   return done;
 }

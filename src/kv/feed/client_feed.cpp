@@ -35,7 +35,8 @@ ClientFeed::ClientFeed(Parts parts, const Watch& request, std::shared_ptr<const 
       prefix_(request.prefix),
       view_(std::move(view)),
       properties_(view_->bucket(bucket_)),
-      listener_(parts.pulse) {
+      listener_(parts.pulse),
+      issuer_(parts.with, parts.coordinator, bucket_, prefix_) {
   ++parts_.feed_count;
 }
 
@@ -52,6 +53,10 @@ std::vector<ring::Arc> ClientFeed::wanted_arcs() const {
   return arcs;
 }
 
+Task<Outcome<FeedCursor>> ClientFeed::resolve(std::string token, Instant deadline) {
+  return issuer_.resolve(std::move(token), deadline);
+}
+
 void ClientFeed::begin(const FeedCursor& cursor) {
   constexpr auto kept = std::chrono::duration_cast<std::chrono::seconds>(log_kept);
   const auto log_begins = cursor.made + static_cast<std::uint64_t>(kept.count());
@@ -64,6 +69,16 @@ void ClientFeed::begin(const FeedCursor& cursor) {
     if (told) arcs_[id].told = std::move(*told);
     due_.insert(id);
   }
+  resume_listing(cursor);
+}
+
+// If the arcs have been split since, both halves start over.
+void ClientFeed::resume_listing(const FeedCursor& cursor) {
+  if (!cursor.listing || cursor.arc_count != view_->ring().arc_count()) return;
+  const auto arc = arcs_.find(cursor.listing->arc);
+  if (arc == arcs_.end() || arc->second.listed) return;
+  arc->second.position = cursor.listing->position;
+  arc->second.listed_since = cursor.listing->since;
 }
 
 Task<std::optional<Failure>> ClientFeed::begin_now(Instant deadline) {
@@ -105,13 +120,14 @@ Task<Changes> ClientFeed::next(Instant deadline) {
   const auto nothing = [this] {
     return pending_.events.empty() && !pending_.resync && pending_.ended.empty();
   };
-  while (nothing() && !stopped_ && now() < deadline) {
+  // A client that reconnects for every batch finds changes pending each time, if writes go on. Its
+  // listing must advance all the same.
+  bool listing_due = !all_listed();
+  while ((std::exchange(listing_due, false) || nothing()) && !stopped_ && now() < deadline) {
     pending_.ended = end_of_watch();
     if (!pending_.ended.empty()) break;
     take_due();
-    const bool listed =
-        std::ranges::all_of(arcs_, [](const auto& arc) { return arc.second.listed; });
-    if (!listed) {
+    if (!all_listed()) {
       co_await list_some();
     } else if (!due_.empty()) {
       co_await tell_some();
@@ -138,12 +154,21 @@ FeedCursor ClientFeed::told() const {
   cursor.generation = properties_.generation;
   cursor.made = seconds_now();
   cursor.arc_count = view_->ring().arc_count();
-  for (const auto& [id, arc] : arcs_)
+  for (const auto& [id, arc] : arcs_) {
     cursor.arcs[id] = arc.listed ? std::optional(arc.told) : std::nullopt;
+    if (!arc.listed && !arc.position.empty() && !cursor.listing)
+      cursor.listing = PartialListing{id, arc.position, arc.listed_since};
+  }
   return cursor;
 }
 
-std::string ClientFeed::cursor() const { return encode_cursor(told(), bucket_, prefix_); }
+Task<Outcome<std::string>> ClientFeed::cursor(Instant deadline) {
+  return issuer_.issue(told(), deadline);
+}
+
+bool ClientFeed::all_listed() const {
+  return std::ranges::all_of(arcs_, [](const auto& arc) { return arc.second.listed; });
+}
 
 // Looks at the newest view: the bucket may be gone, and arcs may have split or have other replicas.
 std::string ClientFeed::end_of_watch() {
@@ -218,7 +243,8 @@ Task<void> ClientFeed::tell_some() {
   while (!due_.empty() && order.arcs.size() < asked_at_once) {
     const ring::Arc id = *due_.begin();
     due_.erase(due_.begin());
-    order.arcs.push_back({id, arcs_[id].told});
+    // An arc that is not listed yet has no clock to compare with: its whole log would seem new.
+    if (arcs_[id].listed) order.arcs.push_back({id, arcs_[id].told});
   }
   const std::vector<ArcTold> arcs = order.arcs;
   Result<NewsByArc> news =

@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <vector>
+#include "kv/feed/cursor_issuer.hpp"
 
 namespace ouro::kv {
 
@@ -27,11 +28,14 @@ class ClientFeed final : public Feed {
     FeedSource& source;       ///< This node's own,
     PageSource& pages;        ///< and this.
     std::size_t& feed_count;  ///< Of the loop.
+    Coordinator& coordinator;
   };
   /// The bucket is watched.
   ClientFeed(Parts parts, const Watch& request, std::shared_ptr<const cluster::View> view);
   ~ClientFeed() override;
 
+  /// The position that a client's token stands for; see CursorIssuer::resolve().
+  Task<Outcome<FeedCursor>> resolve(std::string token, Instant deadline);
   /// The client knows what the cursor says; of an empty one nothing: all keys come first.
   void begin(const FeedCursor& cursor);
   /// The client knows all up to now. Failure if it cannot be found out before `deadline`.
@@ -40,7 +44,7 @@ class ClientFeed final : public Feed {
   Task<bool> is_too_old(Instant deadline);
 
   Task<Changes> next(Instant deadline) override;
-  std::string cursor() const override;
+  Task<Outcome<std::string>> cursor(Instant deadline) override;
   void wake() override;
 
  private:
@@ -55,6 +59,8 @@ class ClientFeed final : public Feed {
 
   std::vector<ring::Arc> wanted_arcs() const;
   FeedCursor told() const;
+  void resume_listing(const FeedCursor& cursor);
+  bool all_listed() const;
   std::string end_of_watch();
   void take_due();
   Task<void> list_some();
@@ -71,6 +77,7 @@ class ClientFeed final : public Feed {
   std::shared_ptr<const cluster::View> view_;
   cluster::BucketProperties properties_;
   Pulse::Listener listener_;
+  CursorIssuer issuer_;
   Arcs arcs_;
   std::set<ring::Arc> due_;
   std::map<ring::Arc, Instant> later_;  // looked at again then

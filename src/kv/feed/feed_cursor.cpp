@@ -8,11 +8,14 @@
 #include <set>
 #include <utility>
 #include <vector>
+#include "kv/feed/cursor_arcs.hpp"
 
 namespace ouro::kv {
 namespace {
 
 constexpr std::uint64_t watches = 0x66656564;
+constexpr char compact_version = 2;
+constexpr std::uint64_t has_base = 1, has_listing = 2;
 constexpr std::size_t actors_max = 65'536;
 constexpr std::size_t intervals_max = std::size_t{1} << 20;
 
@@ -98,6 +101,34 @@ bool read_arcs(Reader& reader, FeedCursor& cursor) {
   return reader.finished();
 }
 
+bool read_compact(Reader& reader, std::size_t interval_limit, FeedCursor& cursor) {
+  const std::uint64_t flags = reader.varint_up_to(has_base | has_listing);
+  if ((flags & has_base) != 0) {
+    CursorBase& base = cursor.base.emplace();
+    base.id = reader.fixed<std::uint64_t>();
+    base.stored = reader.varint();
+  }
+  if ((flags & has_listing) != 0) {
+    PartialListing& listing = cursor.listing.emplace();
+    listing.arc = static_cast<ring::Arc>(reader.varint_up_to(ring::arc_count_max - 1));
+    listing.position = reader.sized();
+    Result<DotSet> since = DotSet::decode(reader);
+    if (!since) return false;
+    listing.since = *std::move(since);
+  }
+  return read_cursor_arcs(reader, interval_limit, cursor.arcs) && reader.finished();
+}
+
+std::string cursor_head(char version, const FeedCursor& cursor, std::uint32_t name) {
+  std::string bytes(1, version);
+  put_fixed(bytes, name);
+  put_varint(bytes, cursor.n);
+  put_varint(bytes, cursor.generation);
+  put_varint(bytes, cursor.made);
+  put_varint(bytes, cursor.arc_count);
+  return bytes;
+}
+
 }  // namespace
 
 std::optional<DotSet> FeedCursor::told(ring::Arc arc, std::uint32_t count) const {
@@ -106,14 +137,45 @@ std::optional<DotSet> FeedCursor::told(ring::Arc arc, std::uint32_t count) const
   return at == arcs.end() ? std::nullopt : at->second;
 }
 
+FeedCursor relative_to(const FeedCursor& cursor, const FeedCursor& base, CursorBase reference) {
+  FeedCursor relative = cursor;
+  relative.base = reference;
+  std::erase_if(relative.arcs, [&base](const auto& entry) {
+    const auto known = base.arcs.find(entry.first);
+    return known != base.arcs.end() && known->second == entry.second;
+  });
+  // A position may be as long as a key, so a cursor that equals its base does not repeat it.
+  if (relative.arcs.empty() && relative.listing == base.listing) relative.listing.reset();
+  return relative;
+}
+
+FeedCursor resolved_with(FeedCursor relative, FeedCursor base) {
+  if (relative.arcs.empty() && !relative.listing) relative.listing = std::move(base.listing);
+  relative.arcs.merge(base.arcs);
+  relative.base.reset();
+  return relative;
+}
+
 std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix) {
-  std::string bytes(1, cursor_version);
-  put_fixed(bytes, name_of(bucket, prefix));
-  put_varint(bytes, cursor.n);
-  put_varint(bytes, cursor.generation);
-  put_varint(bytes, cursor.made);
-  put_varint(bytes, cursor.arc_count);
+  std::string bytes = cursor_head(compact_version, cursor, name_of(bucket, prefix));
+  put_varint(bytes, (cursor.base ? has_base : 0) | (cursor.listing ? has_listing : 0));
+  if (cursor.base) {
+    put_fixed(bytes, cursor.base->id);
+    put_varint(bytes, cursor.base->stored);
+  }
+  if (cursor.listing) {
+    put_varint(bytes, cursor.listing->arc);
+    put_sized(bytes, cursor.listing->position);
+    cursor.listing->since.encode(bytes);
+  }
+  put_cursor_arcs(bytes, cursor.arcs);
+  return seal_cursor(std::move(bytes), watches);
+}
+
+std::string encode_cursor_v1(const FeedCursor& cursor, std::string_view bucket,
+                             std::string_view prefix) {
+  std::string bytes = cursor_head(cursor_version, cursor, name_of(bucket, prefix));
   const std::vector<Actor> actors = actors_of(cursor);
   put_varint(bytes, actors.size());
   for (const Actor& actor : actors) {
@@ -128,10 +190,11 @@ std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
 }
 
 Result<FeedCursor> decode_cursor(std::string_view token, std::string_view bucket,
-                                 std::string_view prefix) {
-  const Result<std::string> content = open_cursor(token, watches);
+                                 std::string_view prefix, std::size_t interval_limit) {
+  const Result<std::string> content = open_versioned_cursor(token, watches, compact_version);
   if (!content) return content.error();
   Reader reader(*content);
+  const bool compact = reader.fixed<char>() == compact_version;
   if (reader.fixed<std::uint32_t>() != name_of(bucket, prefix))
     return Error{ErrorCode::invalid_argument,
                  "the cursor belongs to another bucket or prefix: begin without a cursor"};
@@ -140,7 +203,9 @@ Result<FeedCursor> decode_cursor(std::string_view token, std::string_view bucket
   cursor.generation = reader.varint();
   cursor.made = reader.varint();
   cursor.arc_count = static_cast<std::uint32_t>(reader.varint_up_to(ring::arc_count_max));
-  if (!read_arcs(reader, cursor)) return damaged_cursor();
+  const bool whole =
+      compact ? read_compact(reader, interval_limit, cursor) : read_arcs(reader, cursor);
+  if (!whole) return damaged_cursor();
   return cursor;
 }
 

@@ -13,6 +13,25 @@
 
 namespace ouro::kv {
 
+using CursorArcs = std::map<ring::Arc, std::optional<DotSet>>;
+
+/// The arc whose existing keys have been reported in part.
+struct PartialListing {
+  ring::Arc arc = 0;
+  std::string position;  ///< The data key at which the listing continues.
+  DotSet since;          ///< The writes whose effects all pages so far have shown.
+
+  bool operator==(const PartialListing&) const = default;
+};
+
+/// Names a cursor that is stored in the cluster (kv/feed/cursor_issuer.hpp).
+struct CursorBase {
+  std::uint64_t id = 0;
+  std::uint64_t stored = 0;  ///< When, in seconds since 1970.
+
+  bool operator==(const CursorBase&) const = default;
+};
+
 /// The clocks of the arcs of a bucket as far as a client knows their effects. It names no replica
 /// of them: whoever holds an arc can tell what is not in its clock (arc clocks:
 /// docs/replication.md).
@@ -21,8 +40,11 @@ struct FeedCursor {
   std::uint64_t generation = 0;  ///< Of the bucket.
   std::uint32_t arc_count = 0;
   /// By arc. Nothing: the client has not been told of all its keys yet.
-  std::map<ring::Arc, std::optional<DotSet>> arcs;
+  CursorArcs arcs;
   std::uint64_t made = 0;  ///< When, in seconds since 1970.
+  std::optional<PartialListing> listing{};
+  /// If set, `arcs` has only those that differ from the base: see resolved_with().
+  std::optional<CursorBase> base{};
 
   bool operator==(const FeedCursor&) const = default;
   /// What of an arc of a ring with `count` arcs is known: both halves of an arc have its clock.
@@ -30,14 +52,27 @@ struct FeedCursor {
   std::optional<DotSet> told(ring::Arc arc, std::uint32_t count) const;
 };
 
-/// An opaque token of base64url characters, for watching `prefix` of `bucket`. About 1.5 bytes for
-/// each arc and each node that coordinated writes.
+/// `cursor` without what it shares with `base`, a cursor of the same ring that `reference` names.
+FeedCursor relative_to(const FeedCursor& cursor, const FeedCursor& base, CursorBase reference);
+
+/// The inverse of relative_to().
+FeedCursor resolved_with(FeedCursor relative, FeedCursor base);
+
+/// An opaque token of base64url characters, for watching `prefix` of `bucket`. One to three bytes
+/// for each arc and each open boot that coordinated writes in it.
 std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix);
 
-/// Errors: corruption if it is damaged, unsupported if a later version made it, invalid_argument if
-/// it belongs to another bucket or prefix.
+/// The same in version 1, which nodes of feature level 1 read. It is larger, and has no room for
+/// `listing` and `base`.
+std::string encode_cursor_v1(const FeedCursor& cursor, std::string_view bucket,
+                             std::string_view prefix);
+
+/// Reads both versions. Errors: corruption if it is damaged or has more than `interval_limit`
+/// intervals, unsupported if a later version made it, invalid_argument if it belongs to another
+/// bucket or prefix.
 Result<FeedCursor> decode_cursor(std::string_view token, std::string_view bucket,
-                                 std::string_view prefix);
+                                 std::string_view prefix,
+                                 std::size_t interval_limit = DotSet::interval_count_max);
 
 }  // namespace ouro::kv

@@ -34,7 +34,7 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   if (feeds_ >= feeds_max)
     co_return local_failure({ErrorCode::busy, "too many clients watch through this node"});
 
-  const ClientFeed::Parts parts{with_, pulse_, source_, pages_, feeds_};
+  const ClientFeed::Parts parts{with_, pulse_, source_, pages_, feeds_, coordinator_};
   auto feed = std::make_unique<ClientFeed>(parts, request, view);
   if (request.since == "now" || request.since.empty()) {
     auto failure = co_await feed->begin_now(request.deadline);
@@ -42,8 +42,8 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   } else if (request.since == "0") {
     feed->begin(FeedCursor());
   } else {
-    const Result<FeedCursor> cursor = decode_cursor(request.since, request.bucket, request.prefix);
-    if (!cursor) co_return invalid_request(cursor.error().message);
+    const Outcome<FeedCursor> cursor = co_await feed->resolve(request.since, request.deadline);
+    if (!cursor) co_return cursor.error();
     // A bucket that parted from others has the clocks that they had until then.
     const bool known =
         cursor->n == bucket.family() || cursor->n == cluster::parent_of(bucket.family());

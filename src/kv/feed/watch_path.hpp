@@ -9,8 +9,12 @@ namespace ouro::kv {
 /// The watches of one event loop. Borrows what it is given.
 class WatchPath final : public Watcher {
  public:
-  WatchPath(Collaborators with, FeedSource& source, PageSource& pages)
-      : with_(with), source_(source), pages_(pages), pulse_(with, source) {}
+  WatchPath(Collaborators with, FeedSource& source, PageSource& pages, Coordinator& coordinator)
+      : with_(with),
+        source_(source),
+        pages_(pages),
+        coordinator_(coordinator),
+        pulse_(with, source) {}
 
   Task<Outcome<std::unique_ptr<Feed>>> watch(Watch request) override;
 
@@ -18,6 +22,7 @@ class WatchPath final : public Watcher {
   Collaborators with_;
   FeedSource& source_;
   PageSource& pages_;
+  Coordinator& coordinator_;
   Pulse pulse_;
   std::size_t feeds_ = 0;
 };

@@ -41,8 +41,9 @@ class Feed {
   virtual void wake() = 0;
 
   /// What next() has told so far, for Watch::since of any node. Names no node, and is good for as
-  /// long as the log of changes is kept.
-  virtual std::string cursor() const = 0;
+  /// long as the log of changes is kept. Its size is bounded (kv/feed/cursor_issuer.hpp); on a
+  /// large ring that may take a write, whose failure is returned.
+  virtual Task<Outcome<std::string>> cursor(Instant deadline) = 0;
 };
 
 struct Watch {

@@ -16,17 +16,23 @@ std::string seal_cursor(std::string bytes, std::uint64_t kind) {
 }
 
 Result<std::string> open_cursor(std::string_view token, std::uint64_t kind) {
+  Result<std::string> bytes = open_versioned_cursor(token, kind, cursor_version);
+  if (bytes) bytes->erase(0, 1);
+  return bytes;
+}
+
+Result<std::string> open_versioned_cursor(std::string_view token, std::uint64_t kind, char newest) {
   Result<std::string> bytes = decode_base64(token, Base64::url);
   if (!bytes || bytes->size() <= sizeof(std::uint32_t)) return damaged_cursor();
   const std::size_t size = bytes->size() - sizeof(std::uint32_t);
   const auto checksum = load_fixed<std::uint32_t>(bytes->data() + size);
   bytes->resize(size);
   if (cursor_hash(*bytes, kind) != checksum) return damaged_cursor();
-  if (const char version = bytes->front(); version != cursor_version)
-    return Error{ErrorCode::unsupported, "the cursor is of version " +
-                                             std::to_string(int{version}) +
-                                             ", this node knows 1 only: begin without a cursor"};
-  bytes->erase(0, 1);
+  if (const char version = bytes->front(); version < cursor_version || version > newest)
+    return Error{ErrorCode::unsupported,
+                 "the cursor is of version " + std::to_string(int{version}) +
+                     ", this node knows up to " + std::to_string(int{newest}) +
+                     ": begin without a cursor"};
   return bytes;
 }
 

@@ -24,6 +24,9 @@ std::string seal_cursor(std::string bytes, std::uint64_t kind);
 /// unsupported if a later version made it.
 Result<std::string> open_cursor(std::string_view token, std::uint64_t kind);
 
+/// The same for a kind of cursor with versions 1 to `newest`. The version stays the first byte.
+Result<std::string> open_versioned_cursor(std::string_view token, std::uint64_t kind, char newest);
+
 /// What is said of a cursor whose bytes make no sense although their checksum fits.
 Error damaged_cursor();
 

@@ -127,19 +127,24 @@ Result<IndexPiece> index_piece(engine::Db& db, const std::string& start, const S
 }
 
 Result<bool> has_places(engine::Db& db, std::string_view bucket) {
-  std::string prefix = all_indexed();
-  put_sized(prefix, bucket);
+  const std::string prefix = bucket_order(bucket);
   const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
   rows->seek_to_first();
   if (const Status status = rows->status(); !status) return status.error();
   return rows->valid();
 }
 
+std::string bucket_order(std::string_view bucket) {
+  std::string prefix = all_indexed();
+  put_sized(prefix, bucket);
+  return prefix;
+}
+
 Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::View& view,
-                                              std::size_t most) {
+                                              std::size_t most, std::string_view after) {
   std::vector<std::string> names;
   const std::string all = all_indexed();
-  const auto rows = db.scan(clocks_table, {all + '\0', prefix_end(all)});
+  const auto rows = db.scan(clocks_table, {prefix_end(bucket_order(after)), prefix_end(all)});
   for (rows->seek_to_first(); rows->valid() && names.size() < most;) {
     Reader reader(rows->key().substr(1));
     const std::string bucket(reader.sized());

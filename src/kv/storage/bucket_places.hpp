@@ -47,9 +47,13 @@ Result<IndexPiece> index_piece(engine::Db& db, const std::string& start, const S
 Result<bool> has_places(engine::Db& db, std::string_view bucket);
 
 /// The names of the buckets that this node has had keys of since they were made, each once, at most
-/// `most`, without the nodes' own. Blocking: a seek for each.
+/// `most`, without the nodes' own; in bucket_order(), and only those behind `after` unless that is
+/// empty. Blocking: a seek for each.
 Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::View& view,
-                                              std::size_t most);
+                                              std::size_t most, std::string_view after = {});
+
+/// A key that sorts as buckets_here() does: shorter names first, then by their bytes.
+std::string bucket_order(std::string_view bucket);
 
 /// Removes the rows of buckets that were dropped.
 Result<engine::Batch> without_dropped(engine::Db& db, const cluster::View& view);

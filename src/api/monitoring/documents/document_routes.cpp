@@ -6,6 +6,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <utility>
+#include "api/monitoring/documents/used_buckets_json.hpp"
 
 namespace ouro::api {
 namespace {
@@ -20,20 +21,39 @@ HttpResponse refused(std::string code, std::string detail, const Asked& asked) {
   return problem_response(Problem(404, std::move(code), std::move(detail)), asked);
 }
 
-}  // namespace
+/// Makes the response body out of the documents of the nodes.
+using CombineDocuments = std::string (*)(WallTime, std::vector<NodeDocument>,
+                                         const DocumentRequest&);
 
-Task<HttpResponse> get_document(Call call) {
+Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
   const NodeDocuments* const documents = call.services.documents;
   DocumentRequest request{document_name(call.request.head.target), std::move(call.query)};
   if (documents == nullptr || !documents->has(request.name))
     co_return refused("no_such_route", "this node has no /v1/" + request.name, call.asked);
   const std::string only = request.parameter("node");
   std::erase_if(request.parameters, [](const auto& entry) { return entry.first == "node"; });
-  const std::vector<NodeDocument> nodes = co_await documents->of_all(std::move(request), only);
+  std::vector<NodeDocument> nodes = co_await documents->of_all(request, only);
   if (nodes.empty())
     co_return refused("unknown_node", "there is no node \"" + only + "\": see /v1/cluster",
                       call.asked);
-  co_return json_response(call.asked, cluster_document(call.services.clock.wall(), nodes));
+  co_return json_response(call.asked,
+                          combine(call.services.clock.wall(), std::move(nodes), request));
+}
+
+}  // namespace
+
+Task<HttpResponse> get_document(Call call) {
+  return ask_nodes(std::move(call),
+                   [](WallTime now, std::vector<NodeDocument> nodes, const DocumentRequest&) {
+                     return cluster_document(now, nodes);
+                   });
+}
+
+Task<HttpResponse> get_used_buckets(Call call) {
+  return ask_nodes(std::move(call), [](WallTime now, std::vector<NodeDocument> nodes,
+                                       const DocumentRequest& request) {
+    return used_buckets_page(now, std::move(nodes), request.parameter("cursor"));
+  });
 }
 
 }  // namespace ouro::api

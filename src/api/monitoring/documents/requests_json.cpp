@@ -46,10 +46,4 @@ std::string hot_keys_json(const std::vector<kv::HotKeys::Entry>& hot) {
   return dump_json(Json{{"keys", std::move(keys)}});
 }
 
-std::string used_buckets_json(const std::vector<std::string>& names) {
-  Json buckets = Json::array();
-  for (const std::string& name : names) buckets.push_back({{"name", name}});
-  return dump_json(Json{{"totals", {{"buckets", std::move(buckets)}}}});
-}
-
 }  // namespace ouro::api

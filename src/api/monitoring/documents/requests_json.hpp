@@ -1,4 +1,4 @@
-// The documents about what is asked for: /v1/slow, /v1/hot-keys and /v1/used-buckets.
+// The documents about what is asked for: /v1/slow and /v1/hot-keys.
 //
 // Pure.
 #pragma once
@@ -17,8 +17,5 @@ std::string slow_json(const std::vector<kv::SlowRequest>& slow);
 /// {"keys":[{"name","bucket","key" or "key_base64","requests","error"}]}: estimates of about the
 /// last two minutes; the true number is at most "error" less.
 std::string hot_keys_json(const std::vector<kv::HotKeys::Entry>& hot);
-
-/// {"totals":{"buckets":[{"name"}]}}: each once, whatever the number of nodes that have it.
-std::string used_buckets_json(const std::vector<std::string>& names);
 
 }  // namespace ouro::api

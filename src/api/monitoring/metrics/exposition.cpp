@@ -4,6 +4,7 @@
 
 #include <cmath>
 #include <iterator>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -35,7 +36,7 @@ std::string number(double value) {
 }  // namespace
 
 MetricsFormat metrics_format(std::string_view accept) {
-  const bool open = accept.find("application/openmetrics-text") != accept.npos;
+  const bool open = asks_for_media(accept, "application/openmetrics-text", "text/plain");
   return open ? MetricsFormat::openmetrics : MetricsFormat::prometheus;
 }
 

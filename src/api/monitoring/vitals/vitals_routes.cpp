@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -81,8 +82,9 @@ HttpResponse get_readyz(const Call& call) {
 HttpResponse get_startupz(const Call& call) { return probed(call, "started", {}); }
 
 HttpResponse get_metrics(const Call& call) {
-  const MetricsFormat format = metrics_format(call.request.head.field("Accept"));
+  const MetricsFormat format = metrics_format(joined_field(call.request.head, "Accept"));
   HttpResponse response = new_response(200, call.asked);
+  vary_by_accept(response);
   response.set("Content-Type", std::string(content_type_of(format)));
   set_body(response, call.asked, SharedBytes(call.services.observatory->metrics().text(format)));
   return response;

@@ -1,0 +1,126 @@
+#include "kv/feed/cursor_issuer.hpp"
+
+#include "kv/model/failure.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/replica/log_retention.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// New tokens refer to a base for this long after it was stored.
+constexpr auto base_reuse_seconds =
+    static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(log_kept).count());
+/// The last such token must outlive the change log, which is kept for up to twice `log_kept`.
+constexpr std::uint64_t base_ttl_seconds = 4 * base_reuse_seconds;
+
+/// What a node's 16 KiB request line has left for the cursor and the percent-encoded prefix.
+constexpr std::size_t request_line_room = 15'000;
+
+/// Bounds the memory that decoding a token takes, in proportion to the ring.
+constexpr std::size_t intervals_per_arc_max = 256;
+
+KeyName base_key(const CursorBase& base) {
+  return {std::string(CursorIssuer::base_bucket),
+          std::to_string(base.stored) + "-" + std::to_string(base.id)};
+}
+
+Failure base_failure(Failure failure, std::string_view action) {
+  failure.detail = "cannot " + std::string(action) + " the watch position in bucket " +
+                   std::string(CursorIssuer::base_bucket) + ": " + failure.detail;
+  failure.indeterminate = false;  // of no consequence to the client
+  return failure;
+}
+
+Failure base_expired() {
+  Failure failure;
+  failure.code = FailureCode::cursor_too_old;
+  failure.detail = "the cursor has expired: list the bucket and watch it from now, or from 0";
+  return failure;
+}
+
+}  // namespace
+
+CursorIssuer::CursorIssuer(Collaborators with, Coordinator& coordinator, std::string bucket,
+                           std::string prefix)
+    : with_(with),
+      coordinator_(coordinator),
+      bucket_(std::move(bucket)),
+      prefix_(std::move(prefix)) {}
+
+Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant deadline) {
+  // Nodes of feature level 1 read version 1 only. They refuse version 2 with a clear error, which
+  // is no worse than a token that they cannot receive or that repeats a page for ever.
+  if (with_.metadata.view()->feature_level() < 2 && !position.listing) {
+    std::string token = encode_cursor_v1(position, bucket_, prefix_);
+    if (fits_request_line(token)) co_return token;
+  }
+  std::string whole = encode_cursor(position, bucket_, prefix_);
+  if (whole.size() <= token_size_max) co_return whole;
+  if (std::optional<std::string> token = relative_token(position)) co_return *std::move(token);
+
+  const CursorBase reference{with_.loop.random().next(), position.made};
+  Put put;
+  put.name = base_key(reference);
+  put.value = SharedBytes(std::string(whole));
+  put.content_type = "text/plain";
+  put.w = majority_for(put.name);
+  put.deadline = deadline;
+  put.terms.sloppy = false;  // so that every majority read finds it
+  put.ttl_seconds = base_ttl_seconds;
+  const Outcome<Written> written = co_await coordinator_.put(std::move(put));
+  if (!written && fits_request_line(whole)) co_return whole;
+  if (!written) co_return base_failure(written.error(), "store");
+  const FeedCursor relative = relative_to(position, position, reference);
+  base_.emplace(Base{reference, std::move(position)});
+  co_return encode_cursor(relative, bucket_, prefix_);
+}
+
+Task<Outcome<FeedCursor>> CursorIssuer::resolve(std::string token, Instant deadline) {
+  Outcome<FeedCursor> cursor = decode(token);
+  if (!cursor || !cursor->base) co_return cursor;
+  const CursorBase reference = *cursor->base;
+  Get get;
+  get.name = base_key(reference);
+  get.r = majority_for(get.name);
+  get.deadline = deadline;
+  const Outcome<Found> found = co_await coordinator_.get(std::move(get));
+  if (!found) co_return base_failure(found.error(), "read");
+  if (found->values.empty()) co_return base_expired();
+  Outcome<FeedCursor> stored = decode(found->values.front().value.view());
+  if (!stored || stored->arc_count != cursor->arc_count) co_return base_expired();
+  base_.emplace(Base{reference, *stored});
+  co_return resolved_with(*std::move(cursor), *std::move(stored));
+}
+
+bool CursorIssuer::fits_request_line(const std::string& token) const {
+  return token.size() + 3 * prefix_.size() <= request_line_room;
+}
+
+std::optional<std::string> CursorIssuer::relative_token(const FeedCursor& position) const {
+  if (!base_ || base_->position.arc_count != position.arc_count ||
+      position.made >= base_->reference.stored + base_reuse_seconds)
+    return std::nullopt;
+  std::string token =
+      encode_cursor(relative_to(position, base_->position, base_->reference), bucket_, prefix_);
+  if (token.size() > token_size_max) return std::nullopt;
+  return token;
+}
+
+Outcome<FeedCursor> CursorIssuer::decode(std::string_view token) const {
+  const std::size_t arcs = with_.metadata.view()->ring().arc_count();
+  const std::size_t limit = std::max(DotSet::interval_count_max, arcs * intervals_per_arc_max);
+  Result<FeedCursor> cursor = decode_cursor(token, bucket_, prefix_, limit);
+  if (!cursor) return invalid_request(cursor.error().message);
+  return *std::move(cursor);
+}
+
+unsigned CursorIssuer::majority_for(const KeyName& name) const {
+  return static_cast<unsigned>(place(with_.metadata.view(), name).replicas.reads.size() / 2 + 1);
+}
+
+}  // namespace ouro::kv

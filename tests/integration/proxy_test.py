@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""A node behind an nginx that has nothing but proxy_pass, and as standard clients use it."""
+import http.client
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+import urllib.parse
+
+import cluster
+
+NGINX = shutil.which("nginx", path=os.environ.get("PATH", "") + ":/usr/sbin")
+CONFIGURATION = """
+daemon off; master_process off; pid {directory}/nginx.pid; events {{}}
+http {{
+  access_log off; {temporary}
+  server {{
+    listen 127.0.0.1:{port};
+    location / {{ proxy_pass http://127.0.0.1:{upstream}; }}
+    location /db/ {{ proxy_pass http://127.0.0.1:{upstream}/; }}
+  }}
+}}
+"""
+
+
+class OneNode(unittest.TestCase):
+    flags = ()
+
+    @classmethod
+    def setUpClass(cls):
+        cls.directory = pathlib.Path(tempfile.mkdtemp(prefix="ouro-test-"))
+        cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
+        process = cluster.Process("n1", cls.directory / "n1")
+        cls.addClassCleanup(process.stop)
+        process.start(*cls.flags)
+        cls.node = process.node
+
+    def listed(self, bucket, query):
+        return [item["key"] for item in self.node.ask("GET", f"/v1/kv/{bucket}?{query}").json()["items"]]
+
+
+@unittest.skipUnless(NGINX, "nginx is not installed")
+class BehindNginx(OneNode):
+    flags = ("--http-name", "db.example")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.proxy = cluster.Node("nginx", "127.0.0.1", cluster.free_ports(1))
+        temporary = " ".join(f"{kind}_temp_path {cls.directory}/t;"
+                             for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (cls.directory / "nginx.conf").write_text(CONFIGURATION.format(
+            directory=cls.directory, temporary=temporary, port=cls.proxy.port, upstream=cls.node.port))
+        nginx = subprocess.Popen([NGINX, "-e", cls.directory / "nginx.log", "-c", cls.directory / "nginx.conf"])
+        cls.addClassCleanup(nginx.wait)
+        cls.addClassCleanup(nginx.kill)
+        cluster.wait_until(lambda: (cls.directory / "nginx.pid").exists(), 30, "nginx listens")
+
+    def ask(self, method, path, body=None, headers=None):
+        """Not through Node.ask: the contract knows no paths with a prefix."""
+        wire = http.client.HTTPConnection(self.proxy.host, self.proxy.port, timeout=30)
+        self.addCleanup(wire.close)
+        wire.request(method, path, body, headers or {})
+        return wire.getresponse()
+
+    def test_a_watch_delivers_each_event_without_waiting_for_more(self):
+        self.assertLess(self.ask("PUT", "/db/v1/buckets/w", '{"watch":true}').status, 300)
+        for prefix in ("", "/db"):
+            stream = self.ask("GET", f"{prefix}/v1/watch/w")
+            self.assertTrue(stream.readline().startswith(b"id: "))
+            self.node.put("k", b"v", bucket="w")
+            self.assertIn(b"event: put\n", iter(stream.readline, b""))
+
+    def test_the_dashboard_may_write_and_other_pages_may_not(self):
+        def write(origin, site):
+            headers = {"Host": "db.example:8443", "Origin": origin, **({"Sec-Fetch-Site": site} if site else {})}
+            return self.ask("PUT", "/db/v1/kv/b/k", "x", headers).status
+        self.assertEqual(write("https://db.example:8443", "same-origin"), 201)
+        self.assertEqual(write("http://db.example:8443", None), 204)
+        self.assertEqual(write("https://evil.example", "cross-site"), 403)
+        self.assertEqual(write("http://evil.example", None), 403)
+
+    def test_locations_keep_the_path_prefix(self):
+        for prefix in ("", "/db"):
+            created = self.ask("POST", f"{prefix}/v1/kv/posted", "value")
+            place = urllib.parse.urljoin(f"{prefix}/v1/kv/posted", created.getheader("Location"))
+            self.assertTrue(place.startswith(f"{prefix}/v1/kv/posted/"), place)
+            self.assertEqual(self.ask("GET", place).read(), b"value")
+        for page in ("/db/", "/db/ui"):
+            moved = self.ask("GET", page, headers={"Accept": "text/html"})
+            self.assertEqual(urllib.parse.urljoin(page, moved.getheader("Location")), "/db/ui/")
+
+
+class StandardClients(OneNode):
+    def cli(self, *arguments):
+        done = cluster.run_ouro(*arguments, "--node", f"{self.node.host}:{self.node.port}")
+        self.assertEqual((done.returncode, done.stderr), (0, b""))
+        return done.stdout.decode()
+
+    def test_a_plus_in_a_query_is_a_space(self):
+        for key in ("a%20b", "a+b"):
+            self.node.put(key, b"v", bucket="plus")
+        for key in ("a b", "a+b"):
+            self.assertEqual(self.listed("plus", urllib.parse.urlencode({"prefix": key})), [key])
+            self.assertEqual(self.cli("scan", "plus", "--prefix", key), key + "\n")
+
+    def test_a_repeated_post_creates_one_key(self):
+        def post(value):
+            return self.node.ask("POST", "/v1/kv/orders", value, {"Idempotency-Key": "order-1"})
+        first, second = post(b"v"), post(b"v")
+        self.assertEqual((first.status, second.status), (201, 201))
+        for name in ("location", "etag"):
+            self.assertEqual(first.headers[name], second.headers[name])
+        self.assertEqual(post(b"another").status, 422)
+        self.assertEqual(len(self.listed("orders", "")), 1)
+
+    def test_a_repeated_batch_overwrites_nothing(self):
+        body = json.dumps({"ops": [{"op": "put", "bucket": "again", "key": key, "value": "old"} for key in "ab"]})
+        self.node.ask("POST", "/v1/batch", body, {"Idempotency-Key": "batch-1"})
+        self.node.put("a", b"new", bucket="again")
+        self.assertEqual(self.node.ask("POST", "/v1/batch", body, {"Idempotency-Key": "batch-1"}).status, 200)
+        self.assertEqual(self.node.get("a", bucket="again").body, b"new")
+
+    def test_bucket_list_shows_more_than_one_page(self):
+        names = {f"tenant-{i}" for i in range(1100)}
+        for part in (sorted(names)[:550], sorted(names)[550:]):
+            ops = [{"op": "put", "bucket": name, "key": "k", "value": "v"} for name in part]
+            self.assertEqual(self.node.ask("POST", "/v1/batch", json.dumps({"ops": ops})).status, 200)
+        self.assertTrue(self.node.ask("GET", "/v1/used-buckets").json()["more"])
+        self.assertEqual(names - set(self.cli("bucket", "list").split()), set())
+        self.assertEqual(names - set(json.loads(self.cli("bucket", "list", "--json"))["unconfigured"]), set())
+
+
+class LiteralPlus(OneNode):
+    flags = ("--query-plus-literal",)
+
+    def test_the_setting_keeps_a_plus_literal(self):
+        for key in ("a%20b", "a+b"):
+            self.node.put(key, b"v", bucket="plus")
+        self.assertEqual(self.listed("plus", "prefix=a+b"), ["a+b"])
+        self.assertEqual(self.listed("plus", "prefix=a%20b"), ["a b"])
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -452,6 +452,10 @@ paths:
       responses: *nodes
   /v1/config/reload:
     post: { operationId: reload_config, tags: [node], summary: "Read the configuration again, and say what changed and what waits for a restart", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/compact:
+    post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/compaction:
+    get: { operationId: get_compaction, tags: [node], summary: "Progress of the latest compaction started by POST /v1/compact", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/history:
     get:
       operationId: get_history
@@ -589,7 +593,10 @@ components:
       type: object
       required: [status]
       additionalProperties: true
-      properties: { status: { type: string }, reasons: { type: array, items: { type: string } } }
+      properties:
+        status: { type: string }
+        reasons: { type: array, items: { type: string } }
+        warnings: { type: array, items: { type: string }, description: "Problems that do not fail the probe, such as corruption that is not repaired yet." }
     Index:
       type: object
       required: [name, version, node, links]

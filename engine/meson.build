@@ -62,6 +62,11 @@ engine_sources += files(
   'common/printable.cpp', 'offline/repair.cpp', 'offline/repair_tables.cpp', 'offline/survey.cpp', 'offline/survey_tables.cpp',
   'offline/table_survey.cpp',
 )
+engine_sources += files(
+  # Maintenance of an open database.
+  'compaction/garbage.cpp', 'db/db_quarantine.cpp', 'db/db_resume.cpp', 'db/db_space.cpp', 'db/scan_waste.cpp',
+  'table/readable_entries.cpp',
+)
 
 engine = declare_dependency(
   link_with: static_library('engine', engine_sources, dependencies: [base, lz4]),

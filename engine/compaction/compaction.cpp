@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "engine/compaction/compaction_split.hpp"
+#include "engine/compaction/garbage.hpp"
 #include "engine/table/block.hpp"
 #include "engine/table/level_iterator.hpp"
 #include "engine/table/merging_iterator.hpp"
@@ -16,7 +17,7 @@ TableShape shape_of(const Version& version, TableId table) {
   TableShape shape;
   for (unsigned level = 0; level < level_count; ++level)
     for (const TableFile& file : version.level(table, level).files)
-      shape[level].push_back({&file->meta(), file->removes()});
+      shape[level].push_back({&file->meta(), file->removes(), file->is_damaged()});
   return shape;
 }
 
@@ -31,10 +32,12 @@ bool large_enough(const TableReader& file, const Options& options) {
 
 }  // namespace
 
-std::optional<CompactionPlan> pick(const Version& version, const Options& options) {
+std::optional<CompactionPlan> pick(const Version& version, const Options& options,
+                                   std::optional<std::uint64_t> room) {
   std::optional<CompactionPlan> best;
   for (std::size_t table = 0; table < version.table_count(); ++table) {
-    auto plan = pick(shape_of(version, static_cast<TableId>(table)), options);
+    const TableShape shape = shape_of(version, static_cast<TableId>(table));
+    auto plan = room ? pick_feasible(shape, options, *room) : pick(shape, options);
     if (plan && (!best || plan->score > best->score)) best = std::move(plan);
   }
   return best;
@@ -63,7 +66,7 @@ CompactionJob::CompactionJob(const TableStore& store, std::shared_ptr<const Vers
       version_(std::move(version)),
       plan_(std::move(plan)),
       retention_(std::move(retention)),
-      parts_max_(parts_max),
+      parts_max_(writes_one_file() ? 1 : parts_max),
       inputs_(level_count) {
   check(parts_max_ > 0);
   std::size_t inputs_found = 0;
@@ -202,13 +205,17 @@ void CompactionJob::begin(Part& part) {
   TableJob::Plan job;
   job.table = plan_.table;
   job.level = plan_.output_level;
-  job.file_bytes = store_.options.table_file_bytes;
+  job.file_bytes = writes_one_file() ? 0 : store_.options.table_file_bytes;
   job.cuts = cuts_;
   job.begin = part.begin;
   job.end = part.end;
   job.retention = retention_;
   job.replaced = parts_within(replaced_, part.begin, part.end);
   job.older = older();
+  if (plan_.in_place)
+    job.shadowed = [this, file = inputs_[plan_.level].front().get()](const Entry& entry) {
+      return is_shadowed(*version_, *file, entry, retention_.oldest());
+    };
   part.job = std::make_unique<TableJob>(store_, std::move(job), *part.input);
 }
 

@@ -17,8 +17,10 @@
 
 namespace ouro::engine {
 
-/// The most urgent compaction of any table; nothing if every table is in shape.
-std::optional<CompactionPlan> pick(const Version& version, const Options& options);
+/// The most urgent compaction of any table; nothing if every table is in shape. With `room`, as
+/// chosen by pick_feasible().
+std::optional<CompactionPlan> pick(const Version& version, const Options& options,
+                                   std::optional<std::uint64_t> room = {});
 
 /// Merges all of a table into its deepest level; nothing if it lies in one level below 0 already.
 std::optional<CompactionPlan> pick_all(const Version& version, TableId table);
@@ -73,6 +75,8 @@ class CompactionJob {
     bool finished = false;
   };
 
+  /// A run of level 0 is a single file.
+  bool writes_one_file() const noexcept { return plan_.in_place || plan_.output_level == 0; }
   void set_aside(std::size_t level, std::size_t file);
   void set_aside_lonely();
   Status set_aside_untouched();

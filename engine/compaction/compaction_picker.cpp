@@ -158,7 +158,49 @@ std::optional<CompactionPlan> push_dense(const TableShape& shape) {
   return std::nullopt;
 }
 
+bool is_feasible(const TableShape& shape, const CompactionPlan& plan, std::uint64_t room) {
+  std::uint64_t bytes = 0;
+  for (const Files& level : shape)
+    for (const ShapeFile& file : level) {
+      if (!std::binary_search(plan.inputs.begin(), plan.inputs.end(), file.meta->number)) continue;
+      if (file.damaged) return false;
+      bytes += file.meta->size;
+    }
+  return bytes <= room;
+}
+
+// Size-tiered: an older run joins only if it is not much larger than the newer ones together.
+std::optional<CompactionPlan> merge_newest_runs(const Files& runs, const Options& options,
+                                                std::uint64_t room) {
+  const auto usable = static_cast<std::size_t>(
+      std::find_if(runs.begin(), runs.end(), [](const ShapeFile& run) { return run.damaged; }) -
+      runs.begin());
+  // Waits until half of the places that are left below the stop are taken.
+  if (usable + runs.size() < options.level0_runs_stop) return std::nullopt;
+  CompactionPlan plan;
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; i < usable; ++i) {
+    const FileMeta& run = *runs[i].meta;
+    if (bytes + run.size > room || (i >= 2 && run.size > 2 * bytes)) break;
+    bytes += run.size;
+    plan.inputs.push_back(run.number);
+  }
+  if (plan.inputs.size() < 2) return std::nullopt;
+  std::sort(plan.inputs.begin(), plan.inputs.end());
+  plan.table = runs.front().meta->table;
+  plan.score = static_cast<double>(runs.size()) / options.level0_runs_max;
+  plan.may_move = false;
+  return plan;
+}
+
 }  // namespace
+
+std::optional<CompactionPlan> pick_feasible(const TableShape& shape, const Options& options,
+                                            std::uint64_t room) {
+  auto plan = pick(shape, options);
+  if (!plan || is_feasible(shape, *plan, room)) return plan;
+  return merge_newest_runs(shape[0], options, room);
+}
 
 bool is_dense(const ShapeFile& file) {
   return file.removes > 0 && 2 * file.removes >= file.meta->entries;

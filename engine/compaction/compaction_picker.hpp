@@ -22,6 +22,7 @@ namespace ouro::engine {
 struct ShapeFile {
   const FileMeta* meta;
   std::uint64_t removes = 0;  ///< Of its entries.
+  bool damaged = false;
 };
 
 /// A table's files, level by level: level 0 newest first, deeper ones by key.
@@ -35,6 +36,8 @@ struct CompactionPlan {
   double score = 0;                   ///< How urgent: 1 is at the limit.
   /// Files that overlap no other input may stay as they are, or change their level only.
   bool may_move = true;
+  /// The only input is rewritten in its own level, without the entries that newer files hide.
+  bool in_place = false;
 };
 
 /// True if at least half of the entries are removes: scans would step over them for nothing.
@@ -42,5 +45,10 @@ bool is_dense(const ShapeFile& file);
 
 /// The most urgent compaction of one table; nothing if it is in shape. Pure.
 std::optional<CompactionPlan> pick(const TableShape& shape, const Options& options);
+
+/// Like pick(), but never reads a damaged file or more than `room` bytes. If the regular choice
+/// would, it merges the newest runs of level 0 among themselves, so that writes do not stall. Pure.
+std::optional<CompactionPlan> pick_feasible(const TableShape& shape, const Options& options,
+                                            std::uint64_t room);
 
 }  // namespace ouro::engine

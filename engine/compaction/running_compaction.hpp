@@ -45,6 +45,7 @@ struct RunningCompaction {
   std::size_t unfinished = 0;
   std::size_t busy = 0;  ///< How many threads are at work on it.
   std::optional<Error> failed;
+  std::uint64_t bytes_written = 0;  ///< Set when it is installed.
 };
 
 }  // namespace ouro::engine

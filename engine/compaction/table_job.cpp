@@ -95,6 +95,7 @@ void TableJob::begin_key(std::string_view key) {
 bool TableJob::keep(Entry& entry) {
   const Sequence newer = std::exchange(newer_, entry.sequence);
   if (!plan_.retention.needed(entry.sequence, newer)) return false;
+  if (plan_.shadowed && plan_.shadowed(entry)) return false;
   if (entry.sequence > oldest_ || !plan_.older) return true;
   return keep_settled(entry, newer);
 }

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -51,6 +52,8 @@ class TableJob {
     std::vector<ReplacedPart> replaced;
     /// What lies below the output. Nothing: unknown, all of it may be older (a flush).
     std::optional<OlderData> older;
+    /// True for an entry that a file outside the job's input hides from every reader. May be null.
+    std::function<bool(const Entry&)> shadowed;
   };
 
   /// `source` must outlive the job.

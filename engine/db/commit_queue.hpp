@@ -34,9 +34,15 @@ class CommitQueue {
   /// Takes no lock.
   bool empty() const noexcept { return count_.load(std::memory_order_acquire) == 0; }
 
+  /// Of all waiting batches.
+  std::size_t bytes() const {
+    const std::lock_guard lock(mutex_);
+    return bytes_;
+  }
+
  private:
   const std::size_t bytes_max_;
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::deque<Commit> waiting_;
   std::size_t bytes_ = 0;
   std::atomic<std::size_t> count_{0};  // of waiting_

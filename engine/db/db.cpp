@@ -56,6 +56,10 @@ void DbImpl::update_state(UniqueFunction<void(ReadState&)> change) {
     for (std::size_t table = 0; table < next.version->table_count(); ++table)
       runs = std::max(runs, next.version->level(static_cast<TableId>(table), 0).files.size());
     level0_runs_.store(runs, std::memory_order_relaxed);
+    std::uint64_t largest = 0;
+    for (const TableFile& file : next.version->files())
+      largest = std::max(largest, file->meta().size);
+    largest_file_.store(largest, std::memory_order_relaxed);
     share_memory(next);
     waiting_memtables_.store(next.waiting.size(), std::memory_order_relaxed);
   });
@@ -77,15 +81,20 @@ void DbImpl::free_states_job() { state_.free_disposed(); }
 
 Error DbImpl::closed() const {
   const std::lock_guard lock(failure_mutex_);
+  if (!failed_.load())
+    return {failure_.code, "writes to " + options_.directory + " are suspended: " +
+                               failure_.message + "; they resume when the cause is gone"};
   return {ErrorCode::closed, "the database in " + options_.directory + " takes no more writes: " +
-                                 failure_ + "; mend the cause and open it again"};
+                                 to_string(failure_) + "; mend the cause and open it again"};
 }
 
 Error DbImpl::fail(const Error& error) {
   const std::lock_guard lock(failure_mutex_);
   if (!failed_.load()) {
-    failure_ = to_string(error);
-    failed_.store(true, std::memory_order_release);
+    const bool suspended = blocked();
+    failure_ = error;
+    failed_.store(true);
+    if (suspended) schedule_commit();  // fails the commits that were waiting
   }
   return error;
 }
@@ -115,7 +124,7 @@ void DbImpl::discard(const std::string& path) {
 std::shared_ptr<const Snapshot> DbImpl::snapshot() { return snapshots_->take(visible_); }
 
 Pressure DbImpl::pressure() const {
-  if (failed()) return {pressure_full, closed().message};
+  if (blocked()) return {pressure_full, closed().message};
   if (disk_full_.load(std::memory_order_relaxed)) return {pressure_full, "disk space"};
   const unsigned memtables =
       share(waiting_memtables_.load(std::memory_order_relaxed), options_.memtables_max);

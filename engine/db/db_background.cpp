@@ -56,7 +56,7 @@ void DbImpl::remove_logs(const Generation& generation) {
 Status DbImpl::flush_all() {
   {
     const std::lock_guard lock(write_mutex_);
-    if (failed()) return closed();
+    if (blocked()) return closed();
     if (state()->active->memtable->entries() > 0)
       if (Status switched = switch_memtable_locked(); !switched) return switched;
   }
@@ -110,10 +110,15 @@ Status DbImpl::install(const VersionEdit& edit, const Generation* flushed) {
 }
 
 Status DbImpl::log_edit_locked(const ManifestEdit& edit) {
-  if (Status applied = manifest_state_.apply(edit); !applied) return fail(applied.error());
+  ManifestState next = manifest_state_;
+  if (Status applied = next.apply(edit); !applied) return fail(applied.error());
   // Whether the edit is on disk is not known after an error, so neither its files nor those it
-  // removes may be touched any more in this run.
-  if (Status appended = manifest_->append(edit); !appended) return fail(appended.error());
+  // removes may be touched until the manifest has been replaced.
+  if (Status appended = manifest_->append(edit); !appended) {
+    doubtful_edit_ = edit.files;
+    return suspend(manifest_broken_, appended.error()) ? appended : Status(fail(appended.error()));
+  }
+  manifest_state_ = std::move(next);
   return {};
 }
 
@@ -137,8 +142,10 @@ Status DbImpl::rotate_manifest_locked() {
     note_background_error(manifest.error());
     return {};
   }
-  if (Status current = (*manifest)->make_current(files_, options_.directory); !current)
-    return fail(current.error());
+  if (Status current = (*manifest)->make_current(files_, options_.directory); !current) {
+    next_manifest_ = std::move(*manifest);
+    return suspend(manifest_broken_, current.error()) ? current : Status(fail(current.error()));
+  }
   const std::uint64_t old = manifest_->number();
   manifest_ = std::move(*manifest);
   static_cast<void>(files_.remove(manifest_path(options_.directory, old)));

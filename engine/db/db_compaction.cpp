@@ -65,6 +65,14 @@ bool DbImpl::begin_compaction_locked() {
   // The version first: what it holds is older than the retention asked for after it.
   const auto version = state()->version;
   auto plan = pick(*version, options_);
+  if (plan && managed_.load()) {
+    // A merge that fills the disk would suspend writes and free nothing. Half of the reserve stays
+    // for the log and for flushes.
+    const auto free = files_.free_space(options_.directory);
+    plan =
+        pick(*version, options_, free ? *free - std::min(*free, reserve_bytes() / 2) : UINT64_MAX);
+    if (!plan) compaction_resting_.store(true);  // resume() looks again
+  }
   if (!plan) return false;
   begin_locked(version, std::move(*plan));
   return true;
@@ -119,7 +127,8 @@ void DbImpl::install_compaction_locked() {
   const auto running = std::exchange(compaction_, nullptr);
   CompactionJob& job = *running->job;
   compaction_bytes_read_.add(job.bytes_read());
-  compaction_bytes_written_.add(job.bytes_written());
+  running->bytes_written = job.bytes_written();
+  compaction_bytes_written_.add(running->bytes_written);
   Status installed = job.finish();
   if (installed) installed = install(job.take_edit(), nullptr);
   if (installed)

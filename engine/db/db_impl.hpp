@@ -12,8 +12,10 @@
 #include "engine/db.hpp"
 #include "engine/db/commit_queue.hpp"
 #include "engine/db/range_export.hpp"
+#include "engine/db/scan_waste.hpp"
 #include "engine/db/scrubber.hpp"
 #include "engine/db/snapshot_list.hpp"
+#include "engine/maintenance.hpp"
 #include "engine/memtable/memtable.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/version/current_state.hpp"
@@ -40,7 +42,12 @@ struct OpenedTables {
   std::vector<TableId> disk_ids;  ///< Position in the caller's Options::tables -> id on disk.
 };
 
-class DbImpl final : public Db {
+/// True for a full disk or file table. These conditions can end without a restart.
+inline bool is_transient(const Error& error) {
+  return error.code == ErrorCode::no_space || error.code == ErrorCode::busy;
+}
+
+class DbImpl final : public Db, public Maintenance {
  public:
   DbImpl(OpenedTables tables, FileSystem& files, Lanes lanes, std::unique_ptr<FileLock> lock);
   ~DbImpl() override;
@@ -66,6 +73,16 @@ class DbImpl final : public Db {
   ScrubProgress scrub(std::size_t bytes) override;
   Pressure pressure() const override;
   Stats stats() const override;
+
+  void manage(MaintenancePolicy policy) override;
+  Health health() const override;
+  Status resume() override;
+  void stop_resuming() override;
+  std::vector<std::uint64_t> table_files() const override;
+  Result<Reclaimed> reclaim(std::uint64_t number, const ReclaimOptions& options) override;
+  bool take_scan_cleanup_request() override;
+  Result<Damage> assess(std::uint64_t number) override;
+  Status quarantine(const Damage& damage, bool expire_snapshots) override;
 
  private:
   /// A group and what came of it.
@@ -95,7 +112,11 @@ class DbImpl final : public Db {
   /// Puts a changed copy in the state's place.
   void update_state(UniqueFunction<void(ReadState&)> change);
   std::uint64_t new_number() { return next_file_number_.fetch_add(1, std::memory_order_relaxed); }
-  bool failed() const noexcept { return failed_.load(std::memory_order_acquire); }
+  /// The set of table files cannot change, for now or for good.
+  bool failed() const noexcept { return failed_.load() || manifest_broken_.load(); }
+  /// Nothing can be written, for now or for good.
+  bool blocked() const noexcept { return failed() || log_broken_.load(); }
+  /// Why it is blocked(): code closed if that is final, else that of the cause.
   Error closed() const;
   /// No more writes in this run; the first reason stays. Returns `error`.
   Error fail(const Error& error);
@@ -116,11 +137,11 @@ class DbImpl final : public Db {
 
   // Writing (db_write.cpp); those with "locked" hold the write lock.
   Status admit(const Batch& batch);
-  void look_for_space();
-  Status check_space();
   void schedule_commit();
   void commit_job();
+  bool write_next_locked(std::vector<Written>& written);
   Status write_locked(std::span<Commit> group);
+  Error log_failed(const Error& cause);
   std::uint32_t encode_locked(std::span<Commit> group);
   Status log_locked(const LogFrame& changes, bool sync);
   Status append_locked(const LogFrame& changes, bool sync);
@@ -133,7 +154,29 @@ class DbImpl final : public Db {
   Status rotate_log_locked();
   Status abandon_log_locked(const std::string& path, const Error& error);
   Status switch_memtable_locked();
+  void begin_generation_locked();
   void close_log();
+
+  // Suspending and resuming (db_resume.cpp).
+  /// Sets `broken` if resume() can recover from `cause`. False: the caller must fail().
+  bool suspend(std::atomic<bool>& broken, const Error& cause);
+  bool flush_may_fit();
+  Status replace_manifest();
+  Status replace_log();
+  void remove_abandoned_files();
+
+  // Disk space (db_space.cpp).
+  std::uint64_t reserve_bytes() const;
+  void look_for_space();
+  Error disk_full_error() const;
+  Status check_space(const Batch& batch);
+  bool may_use_reserve(const Batch& batch) const;
+  TableId caller_id(TableId on_disk) const;
+  /// Returns the bytes freed.
+  Result<std::uint64_t> rewrite_without_garbage(std::uint64_t number);
+
+  // Reading (db_read.cpp).
+  Status check_snapshot(const Snapshot* snapshot) const;
 
   // Background (db_background.cpp).
   void schedule_flush();
@@ -205,6 +248,14 @@ class DbImpl final : public Db {
   std::atomic<std::size_t> waiting_memtables_{0};
   std::atomic<std::size_t> level0_runs_{0};
   std::atomic<bool> disk_full_{false};
+  std::atomic<std::uint64_t> largest_file_{0};
+  std::atomic<std::uint64_t> usable_bytes_{0};  // free at the last look, less what was queued
+  std::atomic<std::int64_t> headroom_{0};       // may be admitted before the next look
+
+  MaintenancePolicy policy_;  // read only once managed_ is set
+  std::atomic<bool> managed_{false};
+  std::atomic<Sequence> snapshots_valid_from_{0};
+  ScanWaste scan_waste_;
 
   CommitQueue queue_;
   std::atomic<bool> commit_scheduled_{false};
@@ -214,6 +265,8 @@ class DbImpl final : public Db {
   std::vector<std::unique_ptr<LogWriter>> unsynced_logs_;  // older ones, not durable to their ends
   std::shared_ptr<Generation> active_;                     // the same as in the state
   std::vector<Written> undelivered_;  // groups that were not written on the commit lane
+  std::vector<Commit> held_;          // the group that a suspension interrupted
+  bool log_replaced_ = false;  // log_ is new, but the memtables before it are not flushed yet
   Sequence written_ = 0;
   std::size_t unchecked_bytes_ = 0;  // written to the log since the disk's room was looked at
   std::string frame_;
@@ -235,16 +288,21 @@ class DbImpl final : public Db {
   std::mutex manifest_mutex_;
   std::unique_ptr<Manifest> manifest_;
   ManifestState manifest_state_;
+  std::unique_ptr<Manifest> next_manifest_;  // complete, but CURRENT may not name it yet
+  VersionEdit doubtful_edit_;  // not in effect, but the broken manifest may contain it
 
   mutable std::mutex failure_mutex_;
   std::atomic<bool> failed_{false};
-  std::string failure_;
+  std::atomic<bool> log_broken_{false}, manifest_broken_{false};  // until resume() replaces them
+  bool may_resume_ = true;
+  Error failure_{};
   std::string background_error_;  // the last one; empty after a success
   std::atomic<bool> closing_{false};
 
   Counter commits_, commit_groups_, log_syncs_, log_bytes_;
   Counter flushes_, compactions_, compaction_bytes_read_, compaction_bytes_written_;
   Counter scrubbed_bytes_, scrub_rounds_, scrub_damage_;
+  Counter suspensions_, reclaimed_bytes_, quarantined_files_;
 };
 
 }  // namespace ouro::engine

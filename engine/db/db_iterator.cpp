@@ -73,8 +73,10 @@ class DbIterator final : public Iterator {
         entries_->next();
         look();
       } else if (entry_.kind == EntryKind::put) {
+        if (view_.dead) view_.dead->returned(entry_);
         return;
       } else {
+        if (view_.dead) view_.dead->skipped_tombstone(entry_.key);
         key_.assign(entry_.key);
         entries_->next();
         skip_rest_of_key();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/db.hpp"
+#include "engine/db/scan_waste.hpp"
 #include "engine/entry.hpp"
 
 #include <memory>
@@ -11,7 +12,8 @@ namespace ouro::engine {
 struct ScanView {
   Range range;
   Sequence at_most = 0;
-  std::shared_ptr<const void> pin;  ///< Keeps what the entries are read from.
+  std::shared_ptr<const void> pin;              ///< Keeps what the entries are read from.
+  std::unique_ptr<DeadEntryCounter> dead = {};  ///< May be null. Refers to what `pin` keeps.
 };
 
 /// Stands on the first entry of the range when made.

@@ -107,6 +107,7 @@ bool DbImpl::needs_log(std::uint64_t number) {
 // Each segment must be whole up to the end that its successor records, the last up to where it has
 // been written.
 Status DbImpl::verify_logs(VerifyReport& report) {
+  if (log_broken_.load()) return {};  // resume() abandons these segments
   std::vector<std::uint64_t> numbers;
   std::uint64_t last_end = 0;
   {

@@ -217,8 +217,12 @@ Status DbImpl::begin_log(Sequence first_sequence) {
   header.number = new_number();
   header.identity = identity_;
   header.first_sequence = first_sequence;
-  auto log = LogWriter::create(files_, log_path(options_.directory, header.number), header);
-  if (!log) return log.error();
+  const std::string path = log_path(options_.directory, header.number);
+  auto log = LogWriter::create(files_, path, header);
+  if (!log) {
+    static_cast<void>(files_.remove(path));  // recovery ignores it if it stays
+    return log.error();
+  }
   log_ = std::move(*log);
   return {};
 }

@@ -98,7 +98,7 @@ Result<Sequence> DbImpl::flush_present() {
   Sequence last = 0;
   {
     const std::lock_guard lock(write_mutex_);
-    if (failed()) return closed();
+    if (blocked()) return closed();
     if (state()->active->memtable->entries() > 0)
       if (Status switched = switch_memtable_locked(); !switched) return switched.error();
     last = written_;

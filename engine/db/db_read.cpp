@@ -15,6 +15,12 @@ Error unknown_table(TableId table) {
 
 }  // namespace
 
+Status DbImpl::check_snapshot(const Snapshot* snapshot) const {
+  if (snapshot == nullptr || snapshot->sequence() >= snapshots_valid_from_.load()) return {};
+  return Error{ErrorCode::busy, "a damaged table file was replaced after this snapshot of " +
+                                    options_.directory + " was taken; retry with a new snapshot"};
+}
+
 Status DbImpl::get(std::span<Lookup> lookups, ReadOptions options) {
   for (Lookup& lookup : lookups) {
     lookup.value.reset();
@@ -22,7 +28,8 @@ Status DbImpl::get(std::span<Lookup> lookups, ReadOptions options) {
   }
   // The state first: compaction may drop what is older than the sequence it saw, so a sequence
   // older than the state could miss keys.
-  const auto look = [&](const ReadState& present) {
+  const auto look = [&](const ReadState& present) -> Status {
+    if (Status valid = check_snapshot(options.snapshot); !valid) return valid;
     const Sequence at_most = options.snapshot != nullptr ? options.snapshot->sequence()
                                                          : visible_.load(std::memory_order_acquire);
     return look_up({present, disk_ids_, at_most, options.mode}, lookups);
@@ -37,12 +44,17 @@ std::unique_ptr<Iterator> DbImpl::scan(TableId table, Range range, ReadOptions o
   if (table >= disk_ids_.size()) return make_failed_iterator(unknown_table(table));
   table = disk_ids_[table];
   std::shared_ptr<const ReadState> present = state();
+  if (Status valid = check_snapshot(options.snapshot); !valid)
+    return make_failed_iterator(valid.error());
   const Sequence at_most = options.snapshot != nullptr ? options.snapshot->sequence()
                                                        : visible_.load(std::memory_order_acquire);
   auto sources =
       sources_of(*present, table, range, {.mode = options.mode, .fill_cache = options.fill_cache});
-  return make_iterator(merge(std::move(sources)),
-                       {.range = std::move(range), .at_most = at_most, .pin = std::move(present)});
+  ScanView view{.range = std::move(range), .at_most = at_most, .pin = present};
+  if (managed_.load(std::memory_order_relaxed))
+    view.dead =
+        std::make_unique<DeadEntryCounter>(scan_waste_, *present, table, options_.tables[table]);
+  return make_iterator(merge(std::move(sources)), std::move(view));
 }
 
 }  // namespace ouro::engine

@@ -30,11 +30,13 @@ Error indeterminate(const Error& error) {
 
 Status DbImpl::admit(const Batch& batch) {
   if (Status valid = batch.check(disk_ids_.size()); !valid) return valid;
-  if (failed()) return closed();
-  if (Status room = check_space(); !room) return room;
+  if (blocked()) return closed();
+  if (Status room = check_space(batch); !room) return room;
   const bool memtables_full =
       waiting_memtables_.load(std::memory_order_relaxed) >= options_.memtables_max;
+  // On a full disk only deletes get this far, and level 0 may need their space to be merged.
   const bool level0_full =
+      !disk_full_.load(std::memory_order_relaxed) &&
       level0_runs_.load(std::memory_order_relaxed) >= options_.level0_runs_stop;
   if (!memtables_full && !level0_full) return {};
   // If the work that makes room failed (a full disk), this is what tries it again.
@@ -43,23 +45,6 @@ Status DbImpl::admit(const Batch& batch) {
   return Error{ErrorCode::busy, "the database in " + options_.directory +
                                     " cannot keep up: full is " + pressure().reason +
                                     "; try again later"};
-}
-
-// A log that cannot be written is the end of a run, so writes are refused while there still is
-// room for what was taken in, and until there is enough again.
-void DbImpl::look_for_space() {
-  const auto room = files_.free_space(options_.directory);
-  if (room) disk_full_.store(*room < 2 * options_.memtable_bytes, std::memory_order_relaxed);
-}
-
-Status DbImpl::check_space() {
-  if (!disk_full_.load(std::memory_order_relaxed)) return {};
-  look_for_space();
-  if (!disk_full_.load(std::memory_order_relaxed)) return {};
-  return Error{ErrorCode::no_space,
-               "the disk of " + options_.directory + " has less than " +
-                   std::to_string(2 * options_.memtable_bytes) +
-                   " bytes left; nothing was written, and will not be before there is more room"};
 }
 
 Status DbImpl::commit(Batch batch, Durability durability, CommitDone done) {
@@ -82,19 +67,34 @@ void DbImpl::schedule_commit() {
 void DbImpl::commit_job() {
   commit_scheduled_.store(false);
   std::vector<Written> written;
+  bool suspended = false;
   {
     const std::lock_guard lock(write_mutex_);
     written.swap(undelivered_);
-    std::vector<Commit> group = queue_.take(options_.commit_group_bytes);
-    if (!group.empty()) {
-      Status outcome = write_locked(group);
-      written.push_back({std::move(group), std::move(outcome)});
-    }
+    suspended = !write_next_locked(written);
   }
   for (Written& each : written) answer(each.group, each.outcome);
+  if (suspended) return;  // resume() or fail() schedules the next job
   if (!queue_.empty()) return schedule_commit();
   const std::lock_guard lock(write_mutex_);
   tell_synced_locked();
+}
+
+// Writes the next group, if any, and adds it to `written`. False if it has to wait for resume().
+bool DbImpl::write_next_locked(std::vector<Written>& written) {
+  const bool retry = !held_.empty();
+  std::vector<Commit> group =
+      retry ? std::exchange(held_, {}) : queue_.take(options_.commit_group_bytes);
+  if (group.empty()) return true;
+  Status outcome = write_locked(group);
+  if (!outcome && !failed_.load() && policy_.keep_queued_commits) {
+    held_ = std::move(group);
+    return false;
+  }
+  // The first attempt may have reached the abandoned log.
+  if (!outcome && retry) outcome = indeterminate(outcome.error());
+  written.push_back({std::move(group), std::move(outcome)});
+  return true;
 }
 
 Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability) {
@@ -102,16 +102,14 @@ Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability) {
   Commit own;
   own.batch = std::move(batch);
   own.durability = durability;
-  if (Status room = check_space(); !room) return room.error();
+  if (Status room = check_space(own.batch); !room) return room.error();
   const std::lock_guard lock(write_mutex_);
   // Whoever may wait makes room instead of being refused.
   while (!failed() && waiting_memtables_.load() >= options_.memtables_max)
     if (Status flushed = flush_one(); !flushed) return flushed.error();
-  while (!queue_.empty()) {
-    std::vector<Commit> earlier = queue_.take(options_.commit_group_bytes);
-    Status outcome = write_locked(earlier);
+  while (!held_.empty() || !queue_.empty()) {
     // The callbacks of others belong on the commit lane, in their order.
-    undelivered_.push_back({std::move(earlier), std::move(outcome)});
+    if (!write_next_locked(undelivered_)) return closed();
     schedule_commit();
   }
   if (Status written = write_locked(std::span(&own, 1)); !written) return written.error();
@@ -120,7 +118,7 @@ Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability) {
 }
 
 Status DbImpl::write_locked(std::span<Commit> group) {
-  if (failed()) return closed();
+  if (blocked()) return closed();
   LogFrame changes;
   changes.type = FrameType::batch;
   changes.first_sequence = written_ + 1;
@@ -139,9 +137,18 @@ Status DbImpl::write_locked(std::span<Commit> group) {
   if (active_->memtable->bytes() >= options_.memtable_bytes &&
       waiting_memtables_.load(std::memory_order_relaxed) < options_.memtables_max) {
     // Without room for a new segment the memtable grows on; what was written stands either way.
-    if (Status switched = switch_memtable_locked(); !switched) note_background_error(switched);
+    if (Status switched = switch_memtable_locked(); !switched) {
+      note_background_error(switched);
+      if (active_->memtable->bytes() >= 2 * options_.memtable_bytes)
+        suspend(log_broken_, switched.error());
+    }
   }
   return {};
+}
+
+// Nothing is known about the tail of the log now, and it is never written again.
+Error DbImpl::log_failed(const Error& cause) {
+  return suspend(log_broken_, cause) ? cause : fail(indeterminate(cause));
 }
 
 std::uint32_t DbImpl::encode_locked(std::span<Commit> group) {
@@ -177,12 +184,12 @@ Status DbImpl::append_locked(const LogFrame& changes, bool sync) {
   if (full && log_->end() > log_header_size) {
     // Without room for a new segment the old one goes on.
     const Status rotated = rotate_log_locked();
-    if (failed()) return rotated;
+    if (blocked()) return rotated ? Status(closed()) : rotated;
   }
   const std::uint64_t begin = log_->end();
   FramePacker* const packer = packing_pays(sync) ? packer_.get() : nullptr;
   if (Status appended = log_->append(frame_, changes, packer); !appended)
-    return fail(indeterminate(appended.error()));
+    return log_failed(appended.error());
   log_bytes_.add(log_->end() - begin);
   unchecked_bytes_ += log_->end() - begin;
   if (unchecked_bytes_ >= options_.memtable_bytes / 8) {
@@ -198,12 +205,12 @@ Status DbImpl::sync_log_locked() {
   for (const auto& log : unsynced_logs_) {
     if (log->header().number < first_needed) continue;  // its changes are in tables
     log_syncs_.add();
-    if (Status synced = log->sync(); !synced) return fail(indeterminate(synced.error()));
+    if (Status synced = log->sync(); !synced) return log_failed(synced.error());
   }
   unsynced_logs_.clear();
   log_syncs_.add();
   const Status synced = log_->sync();
-  return synced ? synced : Status(fail(indeterminate(synced.error())));
+  return synced ? synced : Status(log_failed(synced.error()));
 }
 
 std::uint64_t DbImpl::oldest_log() const {
@@ -255,10 +262,11 @@ Status DbImpl::rotate_log_locked() {
 // A new segment that could not be made may be on disk all the same, and would then end its
 // predecessor too early. Unless it is certainly gone the database must stop.
 Status DbImpl::abandon_log_locked(const std::string& path, const Error& error) {
-  if (error.code != ErrorCode::no_space) return fail(indeterminate(error));
+  if (!is_transient(error)) return log_failed(error);
   const Status removed = files_.remove(path);
-  const bool gone = removed || removed.error().code == ErrorCode::not_found;
-  if (!gone || !files_.sync_directory(options_.directory)) return fail(indeterminate(error));
+  // It was never created. Syncing the directory would need a file descriptor as well.
+  if (!removed && removed.error().code == ErrorCode::not_found) return error;
+  if (!removed || !files_.sync_directory(options_.directory)) return log_failed(error);
   return error;
 }
 
@@ -266,31 +274,37 @@ Status DbImpl::switch_memtable_locked() {
   if (Status rotated = rotate_log_locked(); !rotated) return rotated;
   // The segment that was just begun belongs to the next memtable only.
   active_->logs.pop_back();
+  begin_generation_locked();
+  schedule_flush();
+  return {};
+}
+
+void DbImpl::begin_generation_locked() {
   auto fresh = std::make_shared<Generation>(new_memtable(), log_->header().number);
   active_ = fresh;
   update_state([&](ReadState& next) {
     next.waiting.insert(next.waiting.begin(), std::move(next.active));
     next.active = std::move(fresh);
   });
-  schedule_flush();
-  return {};
 }
 
 // While groups follow each other each tells what was durable before it. The last one has nobody to
 // do so, and rot of it would be taken for a torn tail.
 void DbImpl::tell_synced_locked() {
-  if (failed()) return;
-  if (Status told = log_->tell_synced(); !told) fail(told.error());
+  if (failed_.load() || log_broken_.load()) return;
+  if (Status told = log_->tell_synced(); !told && !suspend(log_broken_, told.error()))
+    fail(told.error());
 }
 
 // Makes memory and os writes durable.
 void DbImpl::close_log() {
   const std::lock_guard lock(write_mutex_);
-  if (!log_ || failed()) return;
+  const auto unusable = [this] { return failed_.load() || log_broken_.load(); };
+  if (!log_ || unusable()) return;
   const bool durable = unsynced_logs_.empty() && log_->is_durable();
   if (!durable && !sync_log_locked()) return;
   tell_synced_locked();
-  if (!failed() && log_->synced() < log_->end()) static_cast<void>(log_->sync());
+  if (!unusable() && log_->synced() < log_->end()) static_cast<void>(log_->sync());
 }
 
 }  // namespace ouro::engine

@@ -38,6 +38,7 @@ ScrubProgress Scrubber::advance(const Version& version, std::uint64_t next_numbe
     const std::uint64_t before = verifier_->bytes_read();
     const auto done = verifier_->step(bytes - progress.bytes, report);
     progress.bytes += verifier_->bytes_read() - before;
+    if (!report.damage.empty() || (!done && indicates_damage(done.error()))) file_->mark_damaged();
     for (std::string& damage : report.damage) progress.damage.push_back(std::move(damage));
     if (!done) progress.damage.push_back(to_string(done.error()));
     if (done && !*done) continue;

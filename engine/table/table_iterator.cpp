@@ -73,7 +73,7 @@ Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
   ahead_begin_ = ahead_end_ = 0;
   ahead_ = std::make_unique_for_overwrite<char[]>(end - offset);
   const Status read =
-      table_->file_->read(offset, std::span(ahead_.get(), end - offset), options_.mode);
+      table_->read_blocks(offset, std::span(ahead_.get(), end - offset), options_.mode);
   if (!read) return read;
   ahead_begin_ = offset;
   ahead_end_ = end;

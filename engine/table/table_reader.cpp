@@ -48,9 +48,10 @@ TableReader::~TableReader() {
 }
 
 Error TableReader::damaged(std::uint64_t offset, std::string_view what) const {
-  return {ErrorCode::corruption, path_ + " at " + std::to_string(offset) + ": " +
-                                     std::string(what) +
-                                     "; the file is damaged, restore its data from a replica"};
+  mark_damaged();
+  return {ErrorCode::corruption,
+          path_ + " at " + std::to_string(offset) + ": " + std::string(what) +
+              "; the file is damaged: without another replica, run `ouro engine repair`"};
 }
 
 Status TableReader::load(Trust trust) {
@@ -224,11 +225,33 @@ Result<std::shared_ptr<const Block>> TableReader::load(std::size_t number, ReadM
   const std::uint64_t size = index_.stored_size(number);
   thread_local Scratch scratch;
   const std::span<char> stored = scratch.take(size);
-  const Status read = file_->read(offset, stored, mode);
+  const Status read = read_blocks(offset, stored, mode);
   if (!read) return read.error();
   auto block = decode_block({stored.data(), size}, offset, &store_.cache.home(slots_[number]));
   if (block) store_.cache.insert(slots_[number], *block);
   return block;
+}
+
+Status TableReader::read_blocks(std::uint64_t offset, std::span<char> into, ReadMode mode) const {
+  Status read = file_->read(offset, into, mode);
+  if (!read && indicates_damage(read.error())) mark_damaged();
+  return read;
+}
+
+std::size_t TableReader::block_at(std::uint64_t offset) const noexcept {
+  std::size_t low = 0, high = index_.count();
+  while (high - low > 1) {
+    const std::size_t middle = low + (high - low) / 2;
+    (index_.offset(middle) <= offset ? low : high) = middle;
+  }
+  return low;
+}
+
+Result<std::shared_ptr<const Block>> TableReader::read_uncached(std::size_t number) const {
+  std::string stored(index_.stored_size(number), '\0');
+  const Status read = read_blocks(index_.offset(number), stored, ReadMode::blocking);
+  if (!read) return read.error();
+  return decode_block(stored, index_.offset(number));
 }
 
 void TableReader::read_ahead(std::size_t number) const {

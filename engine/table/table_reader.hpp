@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,11 @@ struct IterateOptions {
   /// pieces and leaves the cache to those who come back.
   bool fill_cache = true;
 };
+
+/// True for the errors that a bad block causes: a failed check or a device error.
+inline bool indicates_damage(const Error& error) {
+  return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
+}
 
 /// Where a search in a block ended.
 struct BlockPosition {
@@ -105,6 +111,20 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// Damage goes into the report; an Error means that the check itself could not be done.
   Status verify(VerifyReport& report) const;
 
+  /// The data block that contains byte `offset` of the file, or the nearest one.
+  std::size_t block_at(std::uint64_t offset) const noexcept;
+  /// Block `number` from the disk, bypassing the cache.
+  Result<std::shared_ptr<const Block>> read_uncached(std::size_t number) const;
+
+  /// True once a read or a check of this file has failed.
+  bool is_damaged() const noexcept { return damaged_.load(std::memory_order_relaxed); }
+  void mark_damaged() const noexcept { damaged_.store(true, std::memory_order_relaxed); }
+
+  /// Records that a scan skipped `entries` dead entries within this file's key range.
+  void charge_scan(std::uint64_t entries) const noexcept { scan_waste_.fetch_add(entries); }
+  /// True once those scans have cost about as much as rewriting the file would.
+  bool slows_scans() const noexcept { return scan_waste_.load() > meta_.entries / 2; }
+
   /// The file is no longer part of the database (durably so): it is removed when the last reference
   /// to this reader goes.
   void mark_obsolete() noexcept { obsolete_.store(true, std::memory_order_release); }
@@ -124,6 +144,7 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Result<std::string> read_section(const Section& section, BlockType type) const;
 
   Result<std::shared_ptr<const Block>> load(std::size_t number, ReadMode mode) const;
+  Status read_blocks(std::uint64_t offset, std::span<char> into, ReadMode mode) const;
   /// Checks and decodes a stored block that was read from `offset`; see unpack_block().
   Result<std::shared_ptr<const Block>> decode_block(std::string_view stored, std::uint64_t offset,
                                                     BlockHome* home = nullptr) const;
@@ -141,6 +162,8 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   std::optional<Filter> filter_;
   mutable std::vector<BlockSlot> slots_;  ///< One for each block.
   std::atomic<bool> obsolete_{false};
+  mutable std::atomic<bool> damaged_{false};
+  mutable std::atomic<std::uint64_t> scan_waste_{0};
 };
 
 /// Opens the readers of all files that an edit adds, in its order.

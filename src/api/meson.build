@@ -83,6 +83,7 @@ api = declare_dependency(
     'data/watch_json.cpp',
     'data/watch_request.cpp',
     'data/watch_routes.cpp',
+    'monitoring/documents/compaction_json.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),

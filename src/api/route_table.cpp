@@ -68,6 +68,8 @@ constexpr std::array table{
     Route{get, "/v1/events", get_events, "topics"},
     Route{get, "/v1/anti-entropy", get_document, "node arcs"},
     Route{get, "/v1/arcs", get_document, "node"},
+    Route{post, "/v1/compact", get_document, "node"},
+    Route{get, "/v1/compaction", get_document, "node"},
     Route{get, "/v1/config", get_document, "node"},
     Route{post, "/v1/config/reload", get_document, "node"},
     Route{get, "/v1/hints", get_document, "node"},

@@ -9,5 +9,6 @@ cli = declare_dependency(
     'commands/config.cpp', 'commands/copies.cpp', 'commands/doctor.cpp',
     'commands/edit.cpp', 'commands/inspection.cpp', 'commands/log_lines.cpp', 'commands/manual.cpp', 'commands/node_commands.cpp', 'commands/node_table.cpp',
     'commands/operations.cpp', 'commands/scans.cpp', 'commands/serve_flags.cpp', 'commands/shell.cpp', 'commands/top.cpp', 'commands/watch.cpp',
+    'commands/node_compact.cpp',
     dependencies: [node, client, net, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net])

@@ -27,8 +27,14 @@ class ManyKeys final : public PeerHandler {
   };
   explicit ManyKeys(Parts parts)
       : others_(parts.others),
-        source_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
-                 parts.with.governor, parts.with.self}),
+        source_({parts.db,
+                 parts.lane,
+                 parts.with.metadata,
+                 parts.with.loop.clock(),
+                 parts.with.governor,
+                 parts.with.self,
+                 {},
+                 &parts.with.reader.rebuilding()}),
         batches_(parts.with.loop.clock(), parts.with.nursery),
         lists_({parts.with, source_}, parts.coordinator, batches_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),

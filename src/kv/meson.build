@@ -142,6 +142,9 @@ kv_sources = files(
   'coordinator/write_path.cpp',
   'model/write_quorum.cpp',
   'coordinator/write_terms.cpp',
+  'repair/range_rebuild.cpp',
+  'repair/rebuild_marker.cpp',
+  'storage/rebuild_gate.cpp',
 )
 
 kv = declare_dependency(

@@ -1,5 +1,6 @@
 #include "node/dispatcher.hpp"
 
+#include "kv/repair/refill_door.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <utility>
@@ -8,6 +9,8 @@ namespace ouro::node {
 
 Task<Message> Dispatcher::answer(NodeId from, Message request, Instant deadline) {
   if (api::NodeDocuments::takes(request.kind)) return documents_.answer(std::move(request));
+  if (kv::RefillDoor::takes(request, rebuilding_))
+    return refill_.answer(from, std::move(request), deadline);
   return store_.answer(from, std::move(request), deadline);
 }
 

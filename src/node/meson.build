@@ -11,5 +11,10 @@ node = declare_dependency(
     'scrub.cpp',
     'shard.cpp',
     'storage.cpp',
+    'upkeep/corruption_repair.cpp',
+    'upkeep/reclaim_policy.cpp',
+    'upkeep/space_reclaimer.cpp',
+    'upkeep/startup_repair.cpp',
+    'upkeep/storage_supervisor.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -19,6 +19,7 @@
 #include "node/scrub.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -77,6 +78,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
+        supervisor_(world.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -89,6 +91,7 @@ class Node::Impl {
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
+    storage_.upkeep_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -167,6 +170,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
+    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
+      co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -294,6 +299,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    supervisor_.provide(documents);
   }
 
   static Task<std::string> tell_log(api::DocumentRequest request) {
@@ -339,6 +345,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
@@ -364,12 +371,15 @@ class Node::Impl {
 
   Task<void> retire_here() {
     readiness_.retire();
+    supervisor_.retire();
     if (control_) co_await control_->hand_over();
   }
 
   Task<void> close_here() {
     closing_ = true;
+    supervisor_.retire();
     co_await nursery_.close();
+    co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -401,6 +411,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;

@@ -46,20 +46,6 @@ Status write_number(engine::Db& meta, const std::string& key, std::uint64_t numb
   return written ? Status() : Status(written.error());
 }
 
-/// Has another node written here? A log that a repair has cut short may not know of it any more.
-Result<bool> others_wrote(engine::Db& data, NodeId self) {
-  const std::string clocks = kv::clock_prefix();
-  const auto rows = data.scan(kv::clocks_table, {clocks, kv::prefix_end(clocks)});
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    const Result<kv::DotSet> clock = kv::decode_clock(rows->value());
-    if (!clock) return clock.error();
-    const auto foreign = [self](const kv::Interval& dots) { return dots.actor.node != self; };
-    if (std::ranges::any_of(clock->intervals(), foreign)) return true;
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return false;
-}
-
 /// May somebody have heard a promise of this node?
 Result<bool> has_promised(const Storage& storage, const Result<Standing>& standing,
                           const NodeConfig& config, NodeId self) {
@@ -124,6 +110,19 @@ Status forget_after_repair(const Storage& storage, FileSystem& files, const Node
   const Status skipped = cluster::skip_runs(meta, system_table, runs_left_out);
   if (!skipped) return skipped;
   return write_number(meta, repair_key, *lost);
+}
+
+Result<bool> others_wrote(engine::Db& data, NodeId self) {
+  const std::string clocks = kv::clock_prefix();
+  const auto rows = data.scan(kv::clocks_table, {clocks, kv::prefix_end(clocks)});
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+    const Result<kv::DotSet> clock = kv::decode_clock(rows->value());
+    if (!clock) return clock.error();
+    const auto foreign = [self](const kv::Interval& dots) { return dots.actor.node != self; };
+    if (std::ranges::any_of(clock->intervals(), foreign)) return true;
+  }
+  if (const Status status = rows->status(); !status) return status.error();
+  return false;
 }
 
 Status note_new_group(engine::Db& meta, raft::GroupId group) {

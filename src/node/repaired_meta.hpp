@@ -24,6 +24,9 @@ struct Storage;
 Status forget_after_repair(const Storage& storage, FileSystem& files, const NodeConfig& config,
                            Random& random);
 
+/// Has another node written here? A log that a repair has cut short may not know of it any more.
+Result<bool> others_wrote(engine::Db& data, NodeId self);
+
 /// The operator decided who has the metadata from now on: `group` needs nobody's old promises.
 Status note_new_group(engine::Db& meta, raft::GroupId group);
 

@@ -144,8 +144,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     documents.provide("liveness", [this](api::DocumentRequest) { return tell_liveness(); });
     documents.provide("used-buckets", [this](api::DocumentRequest) { return tell_used_buckets(); });
   }
-  dispatcher = std::make_unique<Dispatcher>(*many, documents);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
+  dispatcher =
+      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding());
   if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {

@@ -1,9 +1,14 @@
 #include "node/storage.hpp"
 
 #include "base/lane_pool.hpp"
+#include "engine/maintenance.hpp"
+#include "kv/model/object.hpp"
 #include "kv/storage/tables.hpp"
+#include "node/upkeep/startup_repair.hpp"
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -63,22 +68,24 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
   storage.transfer_lane = world.make_lane("transfer");
   storage.plan_lane = world.make_lane("plan");
   storage.list_lane = world.make_lane("list");
+  storage.upkeep_lane = world.make_lane("compact-upkeep");
 
-  auto meta_db = open_meta(files, config.directory, world.loop(0).random().next(),
-                           *storage.meta_lane, *storage.meta_background);
-  if (!meta_db) return meta_db.error();
-  storage.meta = std::move(*meta_db);
-
+  DatabaseOpeners open;
+  open.meta = [&, identity = world.loop(0).random().next()] {
+    return open_meta(files, config.directory, identity, *storage.meta_lane,
+                     *storage.meta_background);
+  };
   engine::Options data;
   data.directory = config.directory + "/data";
   data.identity = world.loop(0).random().next();
   data.tables = kv::data_tables(storage.horizon.get());
   data.memtable_bytes = config.memtable_bytes;
   data.memory_bytes = config.memory_bytes;
-  auto data_db = engine::Db::open(
-      std::move(data), files, {*storage.commit_lane, *storage.flush_lane, std::move(compaction)});
-  if (!data_db) return data_db.error();
-  storage.data = std::move(*data_db);
+  open.data = [&] {
+    return engine::Db::open(data, files, {*storage.commit_lane, *storage.flush_lane, compaction});
+  };
+  if (const Status opened = open_or_repair(storage, files, config, open); !opened)
+    return opened.error();
   return storage;
 }
 

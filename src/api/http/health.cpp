@@ -26,7 +26,7 @@ std::vector<HealthCheck> readiness_checks(const HealthSigns& signs) {
   std::vector<HealthCheck> checks = liveness_checks(signs);
   checks.push_back(
       {"cluster", signs.knows_cluster ? "" : "it has not been let into a cluster yet"});
-  checks.push_back({"storage", signs.storage_problem});
+  checks.push_back({"storage", signs.storage_problem, signs.storage_warning});
   checks.push_back({"service", signs.retreat});
   return checks;
 }
@@ -37,9 +37,12 @@ bool is_well(const std::vector<HealthCheck>& checks) {
 
 std::string health_text(const std::vector<HealthCheck>& checks) {
   std::string text;
-  for (const HealthCheck& check : checks)
+  for (const HealthCheck& check : checks) {
     text += check.problem.empty() ? fmt::format("[+]{} ok\n", check.name)
                                   : fmt::format("[-]{} failed: {}\n", check.name, check.problem);
+    if (!check.warning.empty())
+      text += fmt::format("[!]{} warning: {}\n", check.name, check.warning);
+  }
   return text + (is_well(checks) ? "ok\n" : "failed\n");
 }
 

@@ -13,7 +13,8 @@ namespace ouro::api {
 /// One thing that was looked at.
 struct HealthCheck {
   std::string name;
-  std::string problem;  ///< A sentence; empty: it is well.
+  std::string problem;       ///< A sentence; empty: it is well.
+  std::string warning = {};  ///< Reported, but the check passes.
 };
 
 /// What is known of the node at this moment.
@@ -23,6 +24,7 @@ struct HealthSigns {
   bool knows_cluster = false;   ///< It has the members and the ring, however old.
   std::string storage_problem;  ///< Why the engine takes no writes; empty: it does.
   std::string retreat;          ///< Why it wants no new clients; empty: it does.
+  std::string storage_warning;  ///< Corruption that is not repaired yet.
 };
 
 std::vector<HealthCheck> liveness_checks(const HealthSigns& signs);

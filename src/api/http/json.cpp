@@ -148,8 +148,11 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   return dump_json(document);
 }
 
-std::string health_json(std::string_view status, const std::vector<std::string>& reasons) {
-  return dump_json(Json{{"status", status}, {"reasons", reasons}});
+std::string health_json(std::string_view status, const std::vector<std::string>& reasons,
+                        const std::vector<std::string>& warnings) {
+  Json health{{"status", status}, {"reasons", reasons}};
+  if (!warnings.empty()) health["warnings"] = warnings;
+  return dump_json(health);
 }
 
 std::string index_json(std::string_view version, std::string_view node) {

@@ -34,7 +34,8 @@ std::string ring_json(const cluster::View& view, const cluster::State& state,
 std::string locate_json(const cluster::View& view, const kv::KeyName& name, WallTime as_of);
 
 /// {"status","reasons"}
-std::string health_json(std::string_view status, const std::vector<std::string>& reasons);
+std::string health_json(std::string_view status, const std::vector<std::string>& reasons,
+                        const std::vector<std::string>& warnings = {});
 
 /// What this server is and where to go on.
 std::string index_json(std::string_view version, std::string_view node);

@@ -148,6 +148,7 @@ void add_node_commands(CLI::App& app, Chosen& chosen) {
   add_history(group, chosen);
   add_logs(group, chosen);
   add_node_config(group, chosen);
+  add_node_compact(group, chosen);
 }
 
 }  // namespace ouro::cli

@@ -14,4 +14,7 @@ void add_document(CLI::App& group, Chosen& chosen, const std::string& word, cons
 /// `ouro node`
 void add_node_commands(CLI::App& app, Chosen& chosen);
 
+/// `ouro node compact`.
+void add_node_compact(CLI::App& group, Chosen& chosen);
+
 }  // namespace ouro::cli

@@ -53,14 +53,28 @@ Task<Status> write_row(engine::Db& db, Dealt dealt) {
   return committed(db, std::move(batch), engine::Durability::disk);
 }
 
-Task<Status> give_up_clocks(Homes& homes) {
-  const std::vector<ArcId> arcs = co_await homes.arcs();
-  for (const ArcId arc : arcs) {
-    const Status forgotten = co_await homes.forget_clock(arc);
-    // One that is being removed has no clock any more.
-    if (!forgotten && forgotten.error().code != ErrorCode::busy) co_return forgotten;
+bool may_pass(const Status& status) {
+  return !status &&
+         (status.error().code == ErrorCode::busy || status.error().code == ErrorCode::no_space);
+}
+
+// A repaired database often starts with a full level 0 and refuses writes until it has compacted.
+Task<Status> write_row_patiently(RepairedNode& node, Dealt dealt) {
+  Status written = co_await write_row(node.db, dealt);
+  while (may_pass(written) && !node.closing) {
+    co_await sleep_until(node.clock, node.clock.now() + try_again);
+    written = co_await write_row(node.db, dealt);
   }
-  co_return Status();
+  co_return written;
+}
+
+Task<Status> give_up_all_clocks(RepairedNode& node) {
+  while (true) {
+    std::vector<ArcId> arcs = co_await node.homes.homes().arcs();
+    const Status given_up = co_await give_up_clocks(node, std::move(arcs));
+    if (!may_pass(given_up) || node.closing) co_return given_up;
+    co_await sleep_until(node.clock, node.clock.now() + try_again);
+  }
 }
 
 /// The arcs that this node answers for.
@@ -74,8 +88,27 @@ std::vector<ArcId> arcs_of(const cluster::View& view, NodeId self) {
   return arcs;
 }
 
-/// Whether enough of the arc's other owners brought what they have.
-Task<bool> fetch(RepairedNode& node, ArcId arc) {
+}  // namespace
+
+Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs) {
+  for (const ArcId arc : arcs) {
+    const Status forgotten = co_await node.homes.homes().forget_clock(arc);
+    if (forgotten) continue;
+    // An arc that is being removed has no clock. It answers busy, but so does a stalled engine.
+    const auto dropping = node.db.get(clocks_table, drop_key(arc));
+    if (forgotten.error().code != ErrorCode::busy || !dropping || !*dropping) co_return forgotten;
+  }
+  co_return Status();
+}
+
+// Every majority with this node in it then has one of those that were asked.
+std::size_t sources_needed(const cluster::Replicas& replicas, NodeId self) {
+  const std::size_t n = replicas.reads.size();
+  const std::size_t others = n - static_cast<std::size_t>(std::ranges::count(replicas.reads, self));
+  return std::min(others, n - n / 2);
+}
+
+Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
   const std::shared_ptr<const cluster::View> view = node.metadata.view();
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
   std::size_t reached = 0;
@@ -90,12 +123,8 @@ Task<bool> fetch(RepairedNode& node, ArcId arc) {
     const Result<Pulled> pulled = co_await node.homes.pull(std::move(order));
     reached += pulled ? 1 : 0;
   }
-  // Every majority with this node in it then has one of those that were asked.
-  const std::size_t n = replicas.reads.size();
-  co_return reached >= std::min(n - 1, n - n / 2);
+  co_return reached >= sources_needed(replicas, node.self);
 }
-
-}  // namespace
 
 // Every repair that changes anything leaves there what it replaced.
 Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& database) {
@@ -116,24 +145,24 @@ Task<Status> refill_after_repair(RepairedNode node) {
   if (!lost) co_return lost.error();
   if (*lost == 0 || (*lost == dealt->repairs && !dealt->refilling)) co_return Status();
   if (*lost != dealt->repairs) {
-    const Status given_up = co_await give_up_clocks(node.homes.homes());
+    const Status given_up = co_await give_up_all_clocks(node);
     if (!given_up) co_return given_up;
     *dealt = {*lost, true};
-    const Status noted = co_await write_row(node.db, *dealt);
+    const Status noted = co_await write_row_patiently(node, *dealt);
     if (!noted) co_return noted;
   }
   const std::vector<ArcId> arcs = arcs_of(*node.metadata.view(), node.self);
   for (const ArcId arc : arcs) {
-    bool fetched = co_await fetch(node, arc);
+    bool fetched = co_await refill_arc(node, arc);
     while (!fetched && !node.closing) {
       co_await sleep_until(node.clock, node.clock.now() + try_again);
-      fetched = co_await fetch(node, arc);
+      fetched = co_await refill_arc(node, arc);
     }
   }
   if (node.closing)
     co_return Error{ErrorCode::closed, "the node ends before it has its data again"};
   dealt->refilling = false;
-  co_return co_await write_row(node.db, *dealt);
+  co_return co_await write_row_patiently(node, *dealt);
 }
 
 }  // namespace ouro::kv

@@ -13,7 +13,9 @@
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
+#include <cstddef>
 #include <string>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -30,6 +32,16 @@ struct RepairedNode {
 
 /// Names the repairs that a database has been through; 0: none that changed anything.
 Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& database);
+
+/// Durably gives up the clock of each arc. Error busy if the engine cannot take that now.
+Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs);
+
+/// How many other owners must deliver an arc so that one of them has every write that a majority
+/// acknowledged. 0 if there is no other owner.
+std::size_t sources_needed(const cluster::Replicas& replicas, NodeId self);
+
+/// Pulls the arc from its other owners. True if sources_needed() of them delivered it.
+Task<bool> refill_arc(RepairedNode& node, ArcId arc);
 
 /// Looks whether the database was repaired since this was asked last; if so it returns when every
 /// arc has been brought by so many of its owners that one of them has whatever a majority

@@ -33,6 +33,13 @@ bool wants_differences(const Message& request) {
 
 }  // namespace
 
+bool RefillDoor::takes(const Message& request, const RebuildGate& rebuilding) {
+  if (!rebuilding.active()) return false;
+  if (!is_transfer_request(request.kind)) return is(request, RefillKind::ask);
+  const Result<ArcId> arc = transfer_arc(request);
+  return arc && rebuilding.covers(*arc);
+}
+
 Task<Message> RefillDoor::answer(NodeId from, Message request, Instant deadline) {
   if (is(request, RefillKind::ask)) co_return of(RefillKind::answer);
   if (!is_transfer_request(request.kind)) co_return not_served();

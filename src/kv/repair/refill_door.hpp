@@ -1,6 +1,7 @@
 // What does a node answer while it fetches what a repair of its database has cost it?
 #pragma once
 
+#include "kv/storage/rebuild_gate.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
@@ -24,6 +25,10 @@ class RefillDoor final : public PeerHandler {
   RefillDoor(Loop& loop, TransferHomes& homes) : loop_(loop), homes_(homes) {}
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+
+  /// Whether a running node must pass `request` to answer(): the same rules hold for the arcs that
+  /// it is rebuilding (range_rebuild.hpp).
+  static bool takes(const Message& request, const RebuildGate& rebuilding);
 
  private:
   Task<bool> is_refilling(NodeId node, Instant deadline);

@@ -342,6 +342,7 @@ class HomeStore {
   // home_transfer.cpp
   Status load_streams();
   Status admit(ArcId arc, Epoch epoch);
+  Status admit_stream(ArcId arc, Epoch epoch);
   static DotSet fold_passed(const ArcState& arc, const std::string& key, Object& object);
   Task<Status> queue(ArcId arc, engine::Batch batch, UniqueFunction<void()> install);
   static void nothing_to_install() {}

@@ -82,7 +82,16 @@ Status HomeStore::load_streams() {
   return marks->status();
 }
 
+// Busy, so that the sender keeps the write as a hint and delivers it later.
 Status HomeStore::admit(ArcId arc, Epoch epoch) {
+  if (const Status whole = parts_.reader.rebuilding().check(arc); !whole)
+    return Error{ErrorCode::busy, whole.error().message};
+  return admit_stream(arc, epoch);
+}
+
+Status HomeStore::admit_stream(ArcId arc, Epoch epoch) {
+  if (parts_.reader.rebuilding().seals(arc))
+    return Error{ErrorCode::busy, "corrupt data of " + named(arc) + " is being removed"};
   if (const Status in = enter(arc); !in) return in;
   if (dropping(arc)) return being_dropped(arc);
   for (const ArcId other : alone_)
@@ -97,7 +106,7 @@ Status HomeStore::admit(ArcId arc, Epoch epoch) {
   if (state.looked_at == changed) return {};
   if (const Status parted = part(arc); !parted) return parted;
   // The news may have come between the two looks: then this is a request of before.
-  if (parts_.fence->changed_at(arc) != changed) return admit(arc, epoch);
+  if (parts_.fence->changed_at(arc) != changed) return admit_stream(arc, epoch);
   state.looked_at = changed;
   return {};
 }
@@ -247,7 +256,7 @@ Task<Status> HomeStore::commit_part(StreamPart part, Holds& holds) {
   if (arc.dropping) co_return being_dropped(part.arc);
   if (parts_.fence != nullptr && !parts_.fence->writable(part.arc))
     co_return Error{ErrorCode::stale_epoch, "this node is in no list of " + named(part.arc)};
-  if (const Status in = admit(part.arc, part.epoch); !in) co_return in;
+  if (const Status in = admit_stream(part.arc, part.epoch); !in) co_return in;
   if (part.passed && part.passed->start != arc.passed.next())
     co_return Error{ErrorCode::busy, "the stream of " + named(part.arc) + " was begun anew"};
   if (part.passed && !arc.passed.room())

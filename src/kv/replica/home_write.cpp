@@ -94,6 +94,8 @@ Task<Result<Coordinated>> HomeStore::coordinate(LocalWrite write) {
 /// Decides over the newest state of a key that is loaded. Until the changes are committed nothing
 /// may be awaited, so that the state cannot change under the decision.
 Result<Coordinated> HomeStore::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
+  if (const Status whole = parts_.reader.rebuilding().check(write.arc); !whole)
+    return whole.error();
   if (const Status in = admit(write.arc, write.epoch); !in) return in.error();
   if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
   if (goes_by_time(write.terms) && !write.last_resort && stamps_.ahead_of(time_of(write).earliest))

@@ -43,7 +43,7 @@ WallTime judged_at(WallTime asked, WallTime here) {
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
                                            const std::string& data_key, WallTime as_of) {
   Result<LocalObject> local = with.reader.read_cached(arc, data_key);
-  if (!local) return std::nullopt;
+  if (!local || with.reader.rebuilding().covers(arc)) return std::nullopt;
   const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
   if (!expired || *expired > 0) return std::nullopt;
   return std::move(*local);
@@ -56,6 +56,7 @@ Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::strin
   if (!local && local.error().code == ErrorCode::busy)
     with.statistics.refusals[Refusal::reads].add();
   if (!local) co_return local;
+  if (const Status whole = with.reader.rebuilding().check(arc); !whole) co_return whole.error();
   const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
   if (!expired) co_return expired.error();
   if (*expired == 0) co_return local;

@@ -59,8 +59,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   const auto shared = std::make_shared<const PageOrder>(std::move(order));
   if (shared->kept) co_return co_await read_kept(shared, deadline);
   const AskedArcs asked{shared->epoch, shared->arc_count, shared->n, shared->arcs};
-  if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
-    co_return ours.error();
+  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   auto work = [&db = parts_.db, shared, limits = parts_.limits] {
     return shared->backwards ? read_last(db, *shared, limits) : read_page(db, *shared, limits);
   };
@@ -68,8 +67,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   Result<Page> page = co_await std::move(reading);
   if (page) co_await give_way(page->visited, deadline);
   // What was removed from this node meanwhile must not look like absence.
-  if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
-    co_return ours.error();
+  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   co_return page;
 }
 
@@ -95,28 +93,35 @@ Task<Result<Page>> PageSource::look(LookOrder order, Instant deadline) {
   static_cast<void>(co_await std::move(catch_up));
   const auto shared = std::make_shared<const LookOrder>(std::move(order));
   const AskedArcs asked{shared->epoch, shared->arc_count, shared->n, std::span(&shared->arc, 1)};
-  if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
-    co_return ours.error();
+  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   Result<Page> page = look_at(parts_.db, *shared, ReadMode::cached);
   if (page || page.error().code != ErrorCode::would_block) co_return page;
   auto work = [&db = parts_.db, shared] { return look_at(db, *shared, ReadMode::blocking); };
   auto reading = on_lane<Page>(parts_.lane, line_, patience(deadline), std::move(work));
   page = co_await std::move(reading);
-  if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
-    co_return ours.error();
+  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   co_return page;
 }
 
+Status PageSource::check(const cluster::View& view, const AskedArcs& asked) const {
+  Status usable = check_replica(view, asked, parts_.self);
+  if (parts_.rebuilding == nullptr || !parts_.rebuilding->active()) return usable;
+  for (std::size_t i = 0; usable && i < asked.arcs.size(); ++i)
+    usable = parts_.rebuilding->check({asked.arcs[i], asked.n, asked.arc_count});
+  return usable;
+}
+
 Status PageSource::check(const NameOrder& order) {
+  const bool rebuilding = parts_.rebuilding != nullptr && parts_.rebuilding->active();
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (view == checked_.view && order.epoch == checked_.epoch && order.n == checked_.n &&
-      order.arcs == checked_.arcs)
+  if (!rebuilding && view == checked_.view && order.epoch == checked_.epoch &&
+      order.n == checked_.n && order.arcs == checked_.arcs)
     return {};
   std::vector<ring::Arc> arcs;
   for (ring::Arc arc = 0; arc < order.arc_count; ++arc)
     if (order.arcs.contains(arc)) arcs.push_back(arc);
   const AskedArcs asked{order.epoch, order.arc_count, order.n, arcs};
-  if (const Status ours = check_replica(*view, asked, parts_.self); !ours) return ours;
+  if (const Status ours = check(*view, asked); !ours) return ours;
   checked_ = {view, order.epoch, order.n, order.arcs};
   return {};
 }

@@ -9,6 +9,8 @@
 #include "kv/scan/name_page.hpp"
 #include "kv/scan/page.hpp"
 #include "kv/scan/page_scan.hpp"
+#include "kv/scan/replica_check.hpp"
+#include "kv/storage/rebuild_gate.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
 #include "runtime/task.hpp"
@@ -30,6 +32,7 @@ class PageSource {
     ForegroundGovernor& governor;  ///< Asked for each large page.
     NodeId self{};
     PageLimits limits = {};
+    const RebuildGate* rebuilding = nullptr;  ///< Null: no arc is ever rebuilt.
   };
   explicit PageSource(Parts parts) : parts_(parts) {}
 
@@ -57,6 +60,7 @@ class PageSource {
   Task<void> give_way(std::size_t visited, Instant deadline);
   Patience patience(Instant deadline) const { return {&parts_.clock, deadline}; }
   Status check(const NameOrder& order);
+  Status check(const cluster::View& view, const AskedArcs& asked) const;
 
   Parts parts_;
   Line line_;

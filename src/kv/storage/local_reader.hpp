@@ -8,6 +8,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/storage/rebuild_gate.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>
@@ -49,6 +50,9 @@ class LocalReader {
   /// All that is stored has names of a ring of at least 2^bits arcs. Before the first read.
   void stored_from(unsigned bits) { oldest_bits_ = bits; }
 
+  /// Reads do not consult it, because the rebuild itself must read. Whoever counts them does.
+  RebuildGate& rebuilding() { return rebuilding_; }
+
  private:
   struct Rows;
   Result<LocalObject> read_now(ArcId arc, const std::string& data_key, ReadMode mode);
@@ -60,6 +64,7 @@ class LocalReader {
   engine::Db& db_;
   Lane& lane_;
   Line line_;
+  RebuildGate rebuilding_;
   std::atomic<int> stream_rows_ = 0;
   std::atomic<unsigned> newest_bits_ = 0;
   unsigned oldest_bits_ = 0;

@@ -17,6 +17,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_clocks(out, instruments_, *clocks_.offsets());
   write_hints(out, instruments_, *vitals);
   write_storage(out, instruments_.databases);
+  write_storage_health(out, instruments_);
   write_process(out, *vitals);
   return std::move(out).finish();
 }

@@ -23,6 +23,7 @@ void write_cluster(Exposition& out, const Instruments& instruments);
 void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
+void write_storage_health(Exposition& out, const Instruments& instruments);
 void write_process(Exposition& out, const Vitals& vitals);
 
 }  // namespace ouro::api

@@ -1,6 +1,8 @@
 #include "api/monitoring/metrics/metrics_parts.hpp"
+#include "engine/maintenance.hpp"
 
 #include <string>
+#include <utility>
 
 namespace ouro::api {
 namespace {
@@ -56,6 +58,38 @@ void write_storage(Exposition& out, const std::vector<Instruments::Database>& da
             "How near the engine is to refusing writes; 1: it does.");
   for (const Instruments::Database& database : databases)
     out.sample(database.db.pressure().permille / 1000.0, {{"db", database.name}});
+}
+
+void write_storage_health(Exposition& out, const Instruments& instruments) {
+  using engine::Health;
+  using engine::WriteState;
+  std::vector<std::pair<std::string, Health>> all;
+  for (const Instruments::Database& database : instruments.databases)
+    all.emplace_back(database.name, engine::maintenance(database.db).health());
+  const auto samples = [&](std::uint64_t Health::*value) {
+    for (const auto& [db, health] : all) out.sample(number(health.*value), {{"db", db}});
+  };
+  out.gauge("ouro_storage_writes_blocked", "1 while the database rejects writes for this cause.");
+  for (const auto& [db, health] : all) {
+    const bool failed = health.writes == WriteState::failed;
+    const bool full = !failed && health.cause && health.cause->code == ErrorCode::no_space;
+    out.sample(full ? 1 : 0, {{"db", db}, {"cause", "disk_full"}});
+    out.sample(health.cause && !failed && !full ? 1 : 0, {{"db", db}, {"cause", "open_files"}});
+    out.sample(failed ? 1 : 0, {{"db", db}, {"cause", "failed"}});
+  }
+  out.counter("ouro_storage_suspensions",
+              "Times that a full disk or file table interrupted a write.");
+  samples(&Health::suspensions);
+  out.counter("ouro_storage_reclaimed_bytes",
+              "Freed by rewriting table files without their garbage.");
+  samples(&Health::reclaimed_bytes);
+  out.counter("ouro_storage_quarantined_files", "Corrupt table files that were replaced.");
+  samples(&Health::quarantined_files);
+  out.gauge("ouro_storage_corrupt_files", "Corrupt table files that are still in use.");
+  for (const auto& [db, health] : all) out.sample(number(health.damaged.size()), {{"db", db}});
+  out.gauge("ouro_storage_rebuilding_ratio",
+            "Share of the ring that is being rebuilt from other replicas after corruption.");
+  out.sample(instruments.storage().rebuilding);
 }
 
 }  // namespace ouro::api

@@ -103,7 +103,11 @@ class Rules {
     if (!node.storage_problem.empty())
       say(Severity::critical, "storage_failed",
           fmt::format("{} takes no writes: {}", node.name, node.storage_problem),
-          fmt::format("ouro cluster replace {} --with NEW_NODE", node.name));
+          node.storage_remedy.empty() ? fmt::format("ouro node logs {} --level warn", node.name)
+                                      : node.storage_remedy);
+    if (!node.corruption.empty())
+      say(Severity::critical, "storage_corrupt", fmt::format("{}: {}", node.name, node.corruption),
+          node.corruption_remedy);
     if (node.disk_free >= disk_low) return;
     const bool urgent = node.disk_free < disk_nearly_full;
     say(urgent ? Severity::critical : Severity::warning, "disk_low",

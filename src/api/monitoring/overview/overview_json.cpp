@@ -132,6 +132,9 @@ class Overview {
     if (stale) return;
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
+    situation.storage_remedy = text_at(vitals, "storage_remedy");
+    situation.corruption = text_at(vitals, "corruption");
+    situation.corruption_remedy = text_at(vitals, "corruption_remedy");
     situation.clock_ahead = told->clock_ahead;
     if (const double total = number_at(vitals, "disk", "total"); total > 0)
       situation.disk_free = number_at(vitals, "disk", "free") / total;

@@ -1,6 +1,7 @@
 // What can a node read off itself, from any of its threads?
 #pragma once
 
+#include "api/monitoring/vitals/storage_report.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
@@ -32,6 +33,7 @@ struct Instruments {
   // Of each data loop:
   std::vector<const kv::Statistics*> statistics{};
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
+  std::function<StorageReport()> storage = [] { return StorageReport(); };  ///< Any thread.
 };
 
 }  // namespace ouro::api

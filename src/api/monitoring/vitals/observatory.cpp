@@ -56,7 +56,13 @@ HealthSigns Observatory::signs(Instant now) const {
   for (const std::atomic<Instant>* pulse : instruments_.pulses)
     signs.silent_loops.push_back(std::chrono::duration<double>(now - pulse->load()).count());
   signs.knows_cluster = instruments_.metadata.view() != nullptr;
-  signs.storage_problem = recorder_.vitals()->storage_problem;
+  const std::shared_ptr<const Vitals> vitals = recorder_.vitals();
+  const auto with_remedy = [](const std::string& text, const std::string& remedy) {
+    return remedy.empty() ? text : text + "; " + remedy;
+  };
+  const StorageReport& storage = vitals->storage;
+  signs.storage_problem = with_remedy(vitals->storage_problem, storage.writes.remedy);
+  signs.storage_warning = with_remedy(storage.corruption.text, storage.corruption.remedy);
   return signs;
 }
 

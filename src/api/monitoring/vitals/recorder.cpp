@@ -73,6 +73,8 @@ void Recorder::look_at_storage() {
   // Full memtables are written out within a moment: that is load, not a problem.
   full_ticks_ = problem.empty() ? 0 : full_ticks_ + 1;
   vitals_.storage_problem = full_ticks_ >= window ? problem : std::string();
+  vitals_.storage = instruments_.storage();
+  if (!vitals_.storage.writes.text.empty()) vitals_.storage_problem = vitals_.storage.writes.text;
 }
 
 void Recorder::note_dropped_hints() {

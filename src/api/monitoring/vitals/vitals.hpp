@@ -3,6 +3,7 @@
 
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/readings.hpp"
+#include "api/monitoring/vitals/storage_report.hpp"
 #include "runtime/resources.hpp"
 
 #include <cstddef>
@@ -36,6 +37,7 @@ struct Vitals {
   std::uint64_t transfers = 0;      ///< Arcs on their way to this node,
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
+  StorageReport storage;            ///< Causes and remedies.
   Row row;                          ///< The same for the history and its charts.
 };
 

@@ -74,6 +74,9 @@ std::string vitals_json(const Vitals& vitals) {
                         {"hints", hints_entry(vitals)},
                         {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
                         {"storage_problem", vitals.storage_problem},
+                        {"storage_remedy", vitals.storage.writes.remedy},
+                        {"corruption", vitals.storage.corruption.text},
+                        {"corruption_remedy", vitals.storage.corruption.remedy},
                         {"loop_lag_us", short_number(vitals.loop_lag_us)},
                         {"row", std::move(row)}});
 }

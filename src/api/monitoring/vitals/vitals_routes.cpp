@@ -53,11 +53,13 @@ HttpResponse probed(const Call& call, std::string_view word,
     response.set("Content-Type", "text/plain; charset=utf-8");
     set_body(response, call.asked, SharedBytes(health_text(checks)));
   } else {
-    std::vector<std::string> reasons;
-    for (const HealthCheck& check : checks)
+    std::vector<std::string> reasons, warnings;
+    for (const HealthCheck& check : checks) {
       if (!check.problem.empty()) reasons.push_back(check.problem);
+      if (!check.warning.empty()) warnings.push_back(check.warning);
+    }
     const std::string verdict = (well ? "" : "not ") + std::string(word);
-    response = json_response(call.asked, health_json(verdict, reasons), status);
+    response = json_response(call.asked, health_json(verdict, reasons, warnings), status);
   }
   if (!well) response.set("Retry-After", "1");
   return response;

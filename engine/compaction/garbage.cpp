@@ -1,0 +1,87 @@
+#include "engine/compaction/garbage.hpp"
+
+#include <algorithm>
+
+namespace ouro::engine {
+namespace {
+
+constexpr std::uint64_t samples_per_file = 16;
+/// A random read costs about as much as reading this many bytes in sequence.
+constexpr std::uint64_t seek_cost_bytes = std::uint64_t{32} << 10;
+
+}  // namespace
+
+bool is_shadowed(const Version& version, const TableReader& file, const Entry& entry,
+                 Sequence oldest) {
+  const PointRead read(entry.key, oldest, ReadMode::blocking);
+  Candidates candidates;
+  version.find_candidates(file.meta().table, read, candidates);
+  for (std::size_t i = 0; i < candidates.count() && &candidates[i] != &file; ++i) {
+    Found found;
+    if (!candidates[i].get(read, found)) return false;
+    if (found.kind != Found::Kind::none) return found.sequence > entry.sequence;
+  }
+  return false;
+}
+
+Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
+                                                 std::uint64_t seed) const {
+  const std::uint64_t stride = std::max<std::uint64_t>(file.meta().size / samples_per_file, 1);
+  GarbageEstimate total, sample;
+  std::size_t previous = SIZE_MAX;
+  for (std::uint64_t i = 0; i < samples_per_file; ++i) {
+    const std::size_t number = file.block_at(i * stride + seed % stride);
+    if (number != previous) {
+      const auto block = file.read_uncached(number);
+      if (!block) return block.error();
+      sample = examine(file, **block);
+      total.cost += std::max(sample.cost, seek_cost_bytes);
+      previous = number;
+    }
+    total.share += sample.share / samples_per_file;
+    total.share_after_flush += sample.share_after_flush / samples_per_file;
+  }
+  return total;
+}
+
+GarbageEstimate GarbageSampler::examine(const TableReader& file, const Block& block) const {
+  std::uint64_t bytes = 0, dead = 0, pending = 0;
+  Entry newer;
+  for (std::size_t i = 0; i < block.count(); ++i) {
+    const Entry entry = block.entry(i);
+    const std::uint64_t size = entry.key.size() + entry.value.size();
+    bytes += size;
+    if ((i > 0 && newer.key == entry.key && newer.sequence <= oldest_) || is_dead(file, entry))
+      dead += size;
+    else if (is_in_memtable(file.meta().table, entry))
+      pending += size;
+    newer = entry;
+  }
+  const auto all = static_cast<double>(std::max<std::uint64_t>(bytes, 1));
+  return {static_cast<double>(dead) / all, static_cast<double>(dead + pending) / all, bytes};
+}
+
+bool GarbageSampler::is_dead(const TableReader& file, const Entry& entry) const {
+  if (entry.sequence > oldest_) return false;
+  if (is_shadowed(*state_.version, file, entry, oldest_)) return true;
+  if (entry.kind == EntryKind::put) return spec_.may_drop && spec_.may_drop(entry.key, entry.value);
+  return !hides_older(file, entry) && (!spec_.may_forget || spec_.may_forget(entry.key));
+}
+
+bool GarbageSampler::hides_older(const TableReader& file, const Entry& entry) const {
+  const PointRead read(entry.key, oldest_, ReadMode::blocking);
+  Candidates candidates;
+  state_.version->find_candidates(file.meta().table, read, candidates);
+  for (std::size_t i = candidates.count(); i-- > 0 && &candidates[i] != &file;)
+    if (candidates[i].may_contain(read.key, read.hash)) return true;
+  return false;
+}
+
+bool GarbageSampler::is_in_memtable(TableId table, const Entry& entry) const {
+  const auto has_key = [&](const std::shared_ptr<Generation>& generation) {
+    return generation->memtable->get(table, key_prefix(entry.key), entry.key, oldest_).has_value();
+  };
+  return has_key(state_.active) || std::ranges::any_of(state_.waiting, has_key);
+}
+
+}  // namespace ouro::engine

@@ -1,0 +1,92 @@
+// Replacing a damaged table file with its readable entries while the database is open.
+#include "engine/compaction/flush.hpp"
+#include "engine/db/db_impl.hpp"
+#include "engine/table/readable_entries.hpp"
+
+#include <limits>
+#include <string>
+#include <utility>
+
+namespace ouro::engine {
+namespace {
+
+constexpr std::size_t quarantined_files_kept = 8;
+
+// Distinguishes bad blocks from a device or mount that is temporarily unavailable.
+Status check_file_reachable(const TableReader& file) {
+  const auto properties = file.replaced();
+  if (properties || properties.error().code == ErrorCode::corruption) return {};
+  return properties.error();
+}
+
+bool lies_within(const std::optional<Range>& found, const std::optional<Range>& expected) {
+  return !found || (expected && expected->start <= found->start && found->end <= expected->end);
+}
+
+// The names are zero-padded file numbers, so the listing begins with the oldest.
+Status link_into_quarantine(FileSystem& files, const std::string& path) {
+  const std::string database = directory_of(path);
+  const std::string directory = database + "/" + quarantine_directory;
+  if (Status created = files.create_directory(directory); !created) return created;
+  if (Status synced = files.sync_directory(database); !synced) return synced;
+  const std::string target = directory + path.substr(database.size());
+  if (!files.exists(target)) {
+    const auto names = files.list(directory);
+    if (!names) return names.error();
+    for (std::size_t i = 0; i + quarantined_files_kept <= names->size(); ++i)
+      static_cast<void>(files.remove(directory + "/" + (*names)[i]));
+    if (Status linked = files.link(path, target); !linked) return linked;
+  }
+  return files.sync_directory(directory);
+}
+
+/// Keeps the level and all versions, so the invariants of the level still hold.
+Result<VersionEdit> copy_readable(const TableStore& store, const TableFile& file,
+                                  const Damage& damage) {
+  ReadableEntries entries(file);
+  TableJob::Plan plan;
+  plan.table = file->meta().table;
+  plan.level = file->meta().level;
+  if (auto replaced = replaced_with(store, *file)) plan.replaced = std::move(*replaced);
+  TableJob job(store, std::move(plan), entries);
+  const auto done = job.step(std::numeric_limits<std::size_t>::max());
+  if (!done) return done.error();
+  if (!lies_within(entries.lost(), damage.lost))
+    return Error{ErrorCode::corruption, file->path() + ": more blocks have become unreadable"};
+  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
+  return VersionEdit{job.take_files(), {file->meta().number}};
+}
+
+}  // namespace
+
+Result<Damage> DbImpl::assess(std::uint64_t number) {
+  const TableFile file = state()->version->find(number);
+  if (!file)
+    return Error{ErrorCode::not_found, "table file " + std::to_string(number) + " is not in use"};
+  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
+  ReadableEntries entries(file);
+  for (entries.seek_to_first(); entries.valid();) entries.next();
+  if (Status read = entries.status(); !read) return read.error();
+  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
+  return Damage{number, caller_id(file->meta().table), entries.lost()};
+}
+
+Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
+  std::unique_lock lock(compaction_mutex_);
+  const CompactionHold hold(*this);
+  while (compaction_)
+    if (Status ended = end_compaction(lock); !ended) return ended;
+  const TableFile file = state()->version->find(damage.file);
+  if (!file) return {};
+  if (Status kept = link_into_quarantine(files_, file->path()); !kept) return kept;
+  const auto edit = copy_readable(store_, file, damage);
+  if (!edit) return edit.error();
+  // Before the new version is visible: readers take the version first and then check this.
+  if (expire_snapshots) snapshots_valid_from_.store(visible_.load());
+  if (Status installed = install(*edit, nullptr); !installed) return installed;
+  quarantined_files_.add();
+  schedule_compaction();
+  return {};
+}
+
+}  // namespace ouro::engine

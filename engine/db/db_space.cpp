@@ -1,0 +1,149 @@
+// Disk space: the reserve, admission while the disk is full, and reclaiming garbage.
+#include "engine/compaction/garbage.hpp"
+#include "engine/db/db_impl.hpp"
+#include "engine/wal/wal_batch.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <utility>
+
+namespace ouro::engine {
+namespace {
+
+/// Deletes leave this fraction of the reserve to the metadata database and to flushes.
+constexpr std::uint64_t reserve_floor_divisor = 4;
+
+}  // namespace
+
+// Room for one flush and for rewriting one table file.
+std::uint64_t DbImpl::reserve_bytes() const {
+  const std::uint64_t file =
+      managed_.load() ? std::min<std::uint64_t>(largest_file_.load(), options_.table_file_bytes)
+                      : 0;
+  return options_.memtable_bytes + std::max<std::uint64_t>(options_.memtable_bytes, file);
+}
+
+void DbImpl::look_for_space() {
+  const auto room = files_.free_space(options_.directory);
+  if (!room) return;
+  const std::uint64_t usable = *room - std::min<std::uint64_t>(*room, queue_.bytes());
+  const std::uint64_t reserve = reserve_bytes();
+  constexpr std::uint64_t most = std::numeric_limits<std::int64_t>::max();
+  usable_bytes_.store(usable, std::memory_order_relaxed);
+  headroom_.store(static_cast<std::int64_t>(std::min(usable - std::min(usable, reserve), most)),
+                  std::memory_order_relaxed);
+  disk_full_.store(usable < reserve, std::memory_order_relaxed);
+}
+
+Error DbImpl::disk_full_error() const {
+  return {ErrorCode::no_space, "the disk of " + options_.directory + " is full: less than " +
+                                   std::to_string(reserve_bytes()) + " bytes are free"};
+}
+
+// Free space is measured again once the admitted batches have used up what was last seen, so a
+// burst cannot overrun the reserve from the commit queue.
+Status DbImpl::check_space(const Batch& batch) {
+  const auto size = static_cast<std::int64_t>(batch.size());
+  if (headroom_.fetch_sub(size, std::memory_order_relaxed) <= size) look_for_space();
+  if (!disk_full_.load(std::memory_order_relaxed) || may_use_reserve(batch)) return {};
+  Error full = disk_full_error();
+  full.message += "; nothing was written, and writes resume when space is freed";
+  return full;
+}
+
+bool DbImpl::may_use_reserve(const Batch& batch) const {
+  if (!managed_.load()) return false;
+  if (usable_bytes_.load() < reserve_bytes() / reserve_floor_divisor + batch.size()) return false;
+  std::string encoded;
+  batch.encode(encoded, disk_ids_);
+  LogFrame frame;
+  frame.type = FrameType::batch;
+  frame.first_sequence = 1;
+  frame.count = static_cast<std::uint32_t>(batch.count());
+  frame.payload = encoded;
+  ChangeReader changes(frame, options_.tables.size());
+  for (LoggedChange change; changes.next(change);) {
+    if (change.kind == EntryKind::remove) continue;
+    if (!policy_.may_use_reserve || !policy_.may_use_reserve(caller_id(change.table), change.value))
+      return false;
+  }
+  return true;
+}
+
+TableId DbImpl::caller_id(TableId on_disk) const {
+  return static_cast<TableId>(std::ranges::find(disk_ids_, on_disk) - disk_ids_.begin());
+}
+
+std::vector<std::uint64_t> DbImpl::table_files() const {
+  const auto version = state()->version;
+  const std::vector<TableFile> files = version->files();
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(files.size());
+  for (auto file = files.rbegin(); file != files.rend(); ++file)
+    numbers.push_back((*file)->meta().number);
+  return numbers;
+}
+
+bool DbImpl::take_scan_cleanup_request() {
+  if (!scan_waste_.cleanup_wanted.exchange(false)) return false;
+  scan_waste_.in_memtables.store(0);
+  return true;
+}
+
+Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& options) {
+  Reclaimed outcome;
+  bool worthwhile = false, worthwhile_after_flush = false;
+  {
+    const auto present = state();
+    const TableFile file = present->version->find(number);
+    if (!file || file->is_damaged()) return outcome;
+    worthwhile =
+        file->slows_scans() || (options.garbage_permille == 0 && options.garbage_bytes == 0);
+    if (!worthwhile) {
+      const GarbageSampler sampler(*present, options_.tables[file->meta().table],
+                                   snapshots_->retention(visible_).oldest());
+      const auto garbage = sampler.estimate(*file, options.seed);
+      if (!garbage) return garbage.error();
+      const auto size = static_cast<double>(file->meta().size);
+      const double limit = std::max(options.garbage_permille / 1000.0,
+                                    static_cast<double>(options.garbage_bytes) / size);
+      outcome.sampling_cost = garbage->cost;
+      worthwhile = garbage->share >= limit;
+      worthwhile_after_flush = garbage->share_after_flush >= limit;
+    }
+  }
+  if (!worthwhile && !worthwhile_after_flush) return outcome;
+  // Only entries in table files may justify dropping older ones: a memtable can still be lost.
+  if (!worthwhile)
+    if (const auto flushed = flush_present(); !flushed) return flushed.error();
+  const auto freed = rewrite_without_garbage(number);
+  if (!freed) return freed.error();
+  outcome.freed_bytes = *freed;
+  reclaimed_bytes_.add(*freed);
+  return outcome;
+}
+
+Result<std::uint64_t> DbImpl::rewrite_without_garbage(std::uint64_t number) {
+  std::unique_lock lock(compaction_mutex_);
+  const CompactionHold hold(*this);
+  // Another holder may start a compaction while this one waits for the last.
+  while (compaction_)
+    if (Status ended = end_compaction(lock); !ended) return ended.error();
+  if (failed()) return closed();
+  const auto version = state()->version;
+  const TableFile file = version->find(number);
+  if (!file) return std::uint64_t{0};
+  CompactionPlan plan;
+  plan.table = file->meta().table;
+  plan.level = plan.output_level = file->meta().level;
+  plan.inputs = {number};
+  plan.may_move = false;
+  plan.in_place = true;
+  begin_locked(version, std::move(plan));
+  const std::shared_ptr<RunningCompaction> running = compaction_;
+  if (Status done = finish_running_compaction(lock); !done) return done.error();
+  return file->meta().size - std::min(file->meta().size, running->bytes_written);
+}
+
+}  // namespace ouro::engine

@@ -1,0 +1,214 @@
+#include "kv/repair/range_rebuild.hpp"
+
+#include "base/coding.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/tables.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr TokenRange whole_ring{0, std::numeric_limits<ring::Token>::max()};
+
+/// Any row of the table `clocks` may describe any arc; a data key begins with its token.
+TokenRange affected_tokens(const engine::Damage& damage, const cluster::View& view) {
+  if (damage.table != data_table) return whole_ring;
+  Reader start(damage.lost->start);
+  Reader end(damage.lost->end);
+  const ring::Token first = start.big64();
+  const ring::Token last = end.big64();
+  if (!start.ok() || !end.ok()) return whole_ring;
+  const std::uint32_t count = view.ring().arc_count();
+  return {tokens_of({view.arc_of(first), 0, count}).first,
+          tokens_of({view.arc_of(last), 0, count}).last};
+}
+
+/// Removes the rows below `prefix` for which `is_stale` holds.
+template <class Parse, class IsStale>
+Status remove_arc_rows(engine::Db& db, const std::string& prefix, Parse parse, IsStale is_stale,
+                       engine::Batch& batch) {
+  const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+    const Result<ArcId> arc = parse(rows->key());
+    if (!arc || is_stale(*arc)) batch.remove(clocks_table, rows->key());
+  }
+  return rows->status();
+}
+
+/// Rows of arcs that were dropped or halved long ago reappear if their tombstones were lost.
+Result<engine::Batch> without_stale_arcs(engine::Db& db, const std::set<ArcId>& stored) {
+  engine::Batch batch;
+  const auto is_gone = [&stored](ArcId arc) { return !stored.contains(arc); };
+  // An arc that is really being dropped has no clock.
+  const auto is_not_dropping = [&](ArcId arc) {
+    const auto clock = db.get(clocks_table, clock_key(arc));
+    return is_gone(arc) || (clock && clock->has_value());
+  };
+  Status done = remove_arc_rows(db, clock_prefix(), parse_clock_key, is_gone, batch);
+  if (done) done = remove_arc_rows(db, stream_prefix(), parse_stream_key, is_gone, batch);
+  if (done) done = remove_arc_rows(db, drop_prefix(), parse_drop_key, is_not_dropping, batch);
+  if (!done) return done.error();
+  forget_index(batch);
+  return batch;
+}
+
+Task<Status> request_reindex(engine::Db& db) {
+  engine::Batch batch;
+  forget_index(batch);
+  return committed(db, std::move(batch), engine::Durability::disk);
+}
+
+}  // namespace
+
+Status RangeRebuild::load() {
+  Result<RebuildMarker> marker = read_rebuild_marker(parts_.node.files, parts_.node.directory);
+  if (!marker) return marker.error();
+  marker_ = std::move(*marker);
+  parts_.gate.set(marker_.ranges, marker_.clocks_suspect);
+  return {};
+}
+
+Task<Status> RangeRebuild::quarantine(engine::Damage damage) {
+  if (damage.lost && (damage.table == data_table || damage.table == clocks_table))
+    return quarantine_replicated(std::move(damage));
+  if (damage.lost && damage.table == names_table) return quarantine_names(std::move(damage));
+  // A gap in the dot log makes peers stream the arc, and anti-entropy delivers what a lost hint
+  // held.
+  return discard(std::move(damage));
+}
+
+Task<Status> RangeRebuild::quarantine_replicated(engine::Damage damage) {
+  const TokenRange range = affected_tokens(damage, *parts_.node.metadata.view());
+  std::vector<ArcId> arcs = co_await stored_arcs(range);
+  for (const ArcId arc : arcs)
+    if (const Status available = check_sources(arc); !available) co_return available;
+  RebuildMarker marker = marker_;
+  marker.ranges.add(range);
+  marker.clocks_suspect = marker.clocks_suspect || damage.table == clocks_table;
+  Status done = co_await save(marker);
+  if (!done) co_return done;
+  marker_ = std::move(marker);
+  parts_.gate.set(marker_.ranges, true);
+  arcs = co_await stored_arcs(range);  // no arc can be added now
+  done = co_await give_up_clocks(parts_.node, std::move(arcs));
+  if (done) done = co_await discard(std::move(damage));
+  parts_.gate.set(marker_.ranges, marker_.clocks_suspect);
+  co_return done;
+}
+
+// Twice: first in case of a crash, then in case a pass over the data ended in between.
+Task<Status> RangeRebuild::quarantine_names(engine::Damage damage) {
+  Status done = co_await request_reindex(parts_.node.db);
+  if (done) done = co_await discard(std::move(damage));
+  if (done) done = co_await request_reindex(parts_.node.db);
+  co_return done;
+}
+
+// A transfer that goes on reading through an older snapshot would pair the old clock with the
+// missing rows. Hints are counted through a snapshot that must last for the whole start-up.
+Task<Status> RangeRebuild::discard(engine::Damage damage) {
+  auto work = [&db = parts_.node.db, damage] {
+    return engine::maintenance(db).quarantine(damage, damage.lost && damage.table != hints_table);
+  };
+  return on_lane<void>(parts_.lane, std::move(work));
+}
+
+Task<Status> RangeRebuild::reset_clocks_table() {
+  std::vector<ArcId> arcs = co_await parts_.node.homes.homes().arcs();
+  std::set<ArcId> stored(arcs.begin(), arcs.end());
+  Status done = co_await give_up_clocks(parts_.node, std::move(arcs));
+  if (!done) co_return done;
+  auto work = [&db = parts_.node.db, stored] { return without_stale_arcs(db, stored); };
+  auto scanning = on_lane<engine::Batch>(parts_.lane, std::move(work));
+  Result<engine::Batch> batch = co_await std::move(scanning);
+  if (!batch) co_return batch.error();
+  done = co_await committed(parts_.node.db, std::move(*batch), engine::Durability::disk);
+  RebuildMarker marker = marker_;
+  marker.clocks_suspect = false;
+  if (done) done = co_await save(marker);
+  if (!done) co_return done;
+  marker_ = std::move(marker);
+  parts_.gate.set(marker_.ranges, false);
+  co_return done;
+}
+
+Task<Status> RangeRebuild::advance() {
+  if (marker_.ranges.empty()) co_return Status();
+  if (marker_.clocks_suspect) {
+    const Status reset = co_await reset_clocks_table();
+    if (!reset) co_return reset;
+  }
+  const std::uint32_t count = parts_.node.metadata.view()->ring().arc_count();
+  for (ring::Arc arc = 0; arc < count && !parts_.node.closing; ++arc) {
+    const TokenRange tokens = tokens_of({arc, 0, count});
+    if (!marker_.ranges.overlaps(tokens)) continue;
+    const bool rebuilt = co_await rebuild(arc, count);
+    if (!rebuilt) continue;
+    marker_.ranges.remove(tokens);
+    parts_.gate.set(marker_.ranges, false);
+  }
+  // If the marker stays, the next run only compares these arcs once more.
+  if (marker_.ranges.empty()) co_return co_await save(marker_);
+  co_return Error{ErrorCode::unreachable, "too few other replicas have delivered their copies"};
+}
+
+Task<bool> RangeRebuild::rebuild(ring::Arc arc, std::uint32_t arc_count) {
+  const std::shared_ptr<const cluster::View> view = parts_.node.metadata.view();
+  if (view->ring().arc_count() != arc_count) co_return false;
+  const std::vector<unsigned> families = view->families();
+  for (const unsigned family : families) {
+    if (!view->replicas(arc, family).contains(parts_.node.self)) continue;
+    const ArcId id{arc, family, arc_count};
+    const Status available = check_sources(id);
+    if (!available && available.error().code == ErrorCode::unreachable) co_return false;
+    const bool delivered = co_await refill_arc(parts_.node, id);
+    if (!delivered) co_return false;
+  }
+  const std::shared_ptr<const cluster::View> now = parts_.node.metadata.view();
+  co_return now->ring().arc_count() == arc_count && now->changed_at(arc) == view->changed_at(arc);
+}
+
+Task<Status> RangeRebuild::save(RebuildMarker marker) {
+  auto work = [&files = parts_.node.files, directory = parts_.node.directory, marker] {
+    return write_rebuild_marker(files, directory, marker);
+  };
+  return on_lane<void>(parts_.lane, std::move(work));
+}
+
+Task<std::vector<ArcId>> RangeRebuild::stored_arcs(TokenRange range) {
+  std::vector<ArcId> arcs = co_await parts_.node.homes.homes().arcs();
+  std::erase_if(arcs, [range](ArcId arc) {
+    const TokenRange tokens = tokens_of(arc);
+    return tokens.last < range.first || tokens.first > range.last;
+  });
+  co_return arcs;
+}
+
+Status RangeRebuild::check_sources(ArcId arc) const {
+  const std::shared_ptr<const cluster::View> view = parts_.node.metadata.view();
+  if (arc.arc_count() != view->ring().arc_count())
+    return Error{ErrorCode::busy, "the number of arcs is changing"};
+  const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
+  if (replicas.reads.empty()) return {};  // all buckets of this family were dropped
+  const std::size_t needed = sources_needed(replicas, parts_.node.self);
+  const std::string name = "arc " + std::to_string(arc.arc);
+  if (needed == 0) return Error{ErrorCode::not_found, name + " has no other replica"};
+  const auto is_source = [this](NodeId node) {
+    return node != parts_.node.self && parts_.peers.reachable(node);
+  };
+  const auto reachable = static_cast<std::size_t>(std::ranges::count_if(replicas.reads, is_source));
+  if (reachable >= needed) return {};
+  return Error{ErrorCode::unreachable, std::to_string(reachable) + " of the " +
+                                           std::to_string(needed) + " replicas needed to rebuild " +
+                                           name + " are reachable"};
+}
+
+}  // namespace ouro::kv

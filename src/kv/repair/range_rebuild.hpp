@@ -1,0 +1,66 @@
+// Removes corrupt blocks from a running node and rebuilds the affected arcs from other replicas.
+//
+// A replica's clock says which writes it has seen, and a seen write without a value counts as
+// deleted. Discarding a block under such a clock would delete its keys on all replicas, and could
+// expose older versions. So the order is fixed:
+//
+//   1. Record the affected token ranges durably, and close the gate for them.
+//   2. Give up the clocks of those arcs (rule R17).
+//   3. Replace the file with its readable entries.
+//   4. Stream each arc from its other owners, then open the gate for it.
+//
+// A crash after any step is safe: the marker closes the gate again before the node serves.
+#pragma once
+
+#include "base/lane.hpp"
+#include "engine/maintenance.hpp"
+#include "kv/repair/rebuild_marker.hpp"
+#include "kv/repair/refill.hpp"
+#include "kv/storage/rebuild_gate.hpp"
+#include "runtime/peers.hpp"
+#include "runtime/task.hpp"
+
+#include <vector>
+
+namespace ouro::kv {
+
+/// For the control loop, one call at a time. Borrows its parts.
+class RangeRebuild {
+ public:
+  struct Parts {
+    RepairedNode node;
+    RebuildGate& gate;
+    Peers& peers;
+    Lane& lane;
+  };
+  explicit RangeRebuild(Parts parts) : parts_(std::move(parts)) {}
+
+  /// Closes the gate for what an earlier run left unfinished. Call before the node serves.
+  Status load();
+
+  /// Steps 1 to 3. Tables that hold only derived data or hints need step 3 alone. Discards nothing
+  /// and returns not_found if an affected arc has no other replica, or unreachable if too few of
+  /// them are up. After any error it can be called again.
+  Task<Status> quarantine(engine::Damage damage);
+
+  /// Step 4: tries each remaining arc once.
+  Task<Status> advance();
+
+  /// What remains to be rebuilt.
+  const TokenRanges& pending() const { return marker_.ranges; }
+
+ private:
+  Task<Status> quarantine_replicated(engine::Damage damage);
+  Task<Status> quarantine_names(engine::Damage damage);
+  Task<Status> discard(engine::Damage damage);
+  Task<Status> reset_clocks_table();
+  Task<bool> rebuild(ring::Arc arc, std::uint32_t arc_count);
+  Task<Status> save(RebuildMarker marker);
+  Task<std::vector<ArcId>> stored_arcs(TokenRange range);
+  Status check_sources(ArcId arc) const;
+
+  Parts parts_;
+  RebuildMarker marker_;  // the one on disk covers at least this
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,61 @@
+// Keeps token ranges whose local data is incomplete out of every quorum.
+#pragma once
+
+#include "base/published.hpp"
+#include "base/result.hpp"
+#include "kv/model/storage_key.hpp"
+#include "ring/token.hpp"
+
+#include <atomic>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Both ends are inclusive.
+struct TokenRange {
+  ring::Token first = 0;
+  ring::Token last = 0;
+
+  bool operator==(const TokenRange&) const = default;
+};
+
+TokenRange tokens_of(ArcId arc);
+
+/// A set of tokens, as sorted and disjoint ranges.
+class TokenRanges {
+ public:
+  void add(TokenRange range);
+  void remove(TokenRange range);
+  bool overlaps(TokenRange range) const;
+  bool empty() const { return ranges_.empty(); }
+  /// Of the whole ring, 0 to 1.
+  double share() const;
+  const std::vector<TokenRange>& ranges() const { return ranges_; }
+
+ private:
+  std::vector<TokenRange> ranges_;
+};
+
+/// One per node; thread-safe. Costs one atomic load while nothing is being rebuilt.
+class RebuildGate {
+ public:
+  /// While `sealed`, rows are being discarded and not even streams from other replicas may enter.
+  void set(TokenRanges ranges, bool sealed);
+
+  bool active() const { return active_.load(); }
+  bool covers(ArcId arc) const;
+  bool seals(ArcId arc) const;
+  /// Error corruption if the arc is covered. Readers must call this after they have read.
+  Status check(ArcId arc) const;
+
+ private:
+  struct State {
+    TokenRanges ranges;
+    bool sealed = false;
+  };
+
+  Published<State> state_;
+  std::atomic<bool> active_ = false;
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,96 @@
+#include "node/upkeep/corruption_repair.hpp"
+
+#include "kv/flow/on_lane.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include <chrono>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration repair_tick = std::chrono::seconds(1);
+
+api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
+                             const std::string& directory) {
+  const std::string text = fmt::format("{} is corrupt, and reads of the damaged blocks fail: {}",
+                                       file.path, why.message);
+  if (why.code == ErrorCode::not_found)
+    return {text, fmt::format("restore a backup, or stop the node and run `ouro engine repair {}`, "
+                              "which discards the damaged blocks",
+                              directory)};
+  if (why.code == ErrorCode::unreachable)
+    return {text, "start the other replicas; the node then repairs the file automatically"};
+  return {text, "check the disk; the node retries the repair automatically"};
+}
+
+}  // namespace
+
+CorruptionRepair::CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts)
+    : loop_(loop),
+      parts_(parts),
+      rebuild_(std::move(parts)),
+      timer_(loop.clock().make_timer()),
+      nursery_(loop.executor(), loop.clock()) {}
+
+void CorruptionRepair::start() { nursery_.spawn(run()); }
+
+Task<void> CorruptionRepair::close() {
+  timer_->wake();
+  co_await parts_.node.homes.end_transfers();
+  co_await nursery_.close();
+}
+
+api::StorageIssue CorruptionRepair::issue() const {
+  if (!obstacle_.text.empty() || rebuild_.pending().empty()) return obstacle_;
+  return {"data lost to disk corruption is being rebuilt from other replicas",
+          "keep the other replicas running, and check the disk"};
+}
+
+Task<void> CorruptionRepair::run() {
+  while (!parts_.node.closing) {
+    co_await repair_files();
+    // Arcs that could not be rebuilt stay pending, which issue() reports.
+    static_cast<void>(co_await rebuild_.advance());
+    if (!parts_.node.closing) co_await timer_->wait_until(loop_.clock().now() + repair_tick);
+  }
+}
+
+Task<void> CorruptionRepair::repair_files() {
+  const engine::Health health = engine::maintenance(parts_.node.db).health();
+  if (health.damaged.empty()) assessed_.clear();
+  api::StorageIssue obstacle;
+  for (const engine::DamagedFile& file : health.damaged) {
+    if (parts_.node.closing) break;
+    // A node that cannot store the rebuilt data is more useful with the rest of the arc in service.
+    Status repaired = health.cause ? Status(*health.cause) : Status();
+    if (repaired) repaired = co_await repair(file);
+    if (!repaired) obstacle = unrepaired(file, repaired.error(), parts_.node.directory);
+  }
+  obstacle_ = std::move(obstacle);
+}
+
+Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
+  if (!assessed_.contains(file.number)) {
+    auto work = [&db = parts_.node.db, number = file.number] {
+      return engine::maintenance(db).assess(number);
+    };
+    auto assessing = kv::on_lane<engine::Damage>(parts_.lane, work);
+    Result<engine::Damage> damage = co_await std::move(assessing);
+    if (!damage && damage.error().code == ErrorCode::not_found) co_return Status();
+    if (!damage) co_return damage.error();
+    assessed_.emplace(file.number, std::move(*damage));
+  }
+  const engine::Damage damage = assessed_.at(file.number);
+  const Status done = co_await rebuild_.quarantine(damage);
+  if (done || done.error().code == ErrorCode::corruption) assessed_.erase(file.number);
+  if (done)
+    spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,
+                 damage.lost.has_value());
+  co_return done;
+}
+
+}  // namespace ouro::node

@@ -1,0 +1,46 @@
+// Finds the damaged table files of a running node and has them repaired.
+#pragma once
+
+#include "api/monitoring/vitals/storage_report.hpp"
+#include "engine/maintenance.hpp"
+#include "kv/repair/range_rebuild.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace ouro::node {
+
+/// Drives kv::RangeRebuild. For use on the control loop only. Borrows its parts.
+class CorruptionRepair {
+ public:
+  CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts);
+
+  /// Call before the node serves.
+  Status load() { return rebuild_.load(); }
+  void start();
+  /// The `closing` flag of the parts must be set first.
+  Task<void> close();
+
+  /// What is damaged or being rebuilt; empty if nothing is.
+  api::StorageIssue issue() const;
+  double rebuilding() const { return rebuild_.pending().share(); }
+
+ private:
+  Task<void> run();
+  Task<void> repair_files();
+  Task<Status> repair(engine::DamagedFile file);
+
+  Loop& loop_;
+  kv::RangeRebuild::Parts parts_;
+  kv::RangeRebuild rebuild_;
+  std::map<std::uint64_t, engine::Damage> assessed_;  // of files that wait for replicas
+  api::StorageIssue obstacle_;                        // why a damaged file is still in use
+  std::unique_ptr<Timer> timer_;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,112 @@
+#include "node/upkeep/space_reclaimer.hpp"
+
+#include "engine/maintenance.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/repair/bucket_sweep.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration reclaim_tick = std::chrono::seconds(1);
+/// Spreads the random reads of sampling over time.
+constexpr Duration pause_between_files = std::chrono::milliseconds(20);
+
+}  // namespace
+
+SpaceReclaimer::SpaceReclaimer(Parts parts)
+    : parts_(parts),
+      policy_(parts.memtable_bytes, parts.loop.clock().now()),
+      timer_(parts.loop.clock().make_timer()),
+      nursery_(parts.loop.executor(), parts.loop.clock()) {}
+
+void SpaceReclaimer::start() { nursery_.spawn(run()); }
+
+Task<void> SpaceReclaimer::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await nursery_.close();
+}
+
+void SpaceReclaimer::compact() {
+  if (manual_.running) return;
+  manual_ = {.running = true, .runs = manual_.runs + 1};
+  timer_->wake();
+}
+
+Task<void> SpaceReclaimer::run() {
+  while (!closing_) {
+    if (manual_.running) {
+      const ReclaimPass everything;
+      co_await run_pass(everything, manual_);
+      manual_.running = false;
+      continue;
+    }
+    const std::optional<ReclaimPass> pass = co_await plan();
+    api::CompactionStatus progress;
+    if (pass) co_await run_pass(*pass, progress);
+    if (!closing_ && !manual_.running)
+      co_await timer_->wait_until(parts_.loop.clock().now() + reclaim_tick);
+  }
+}
+
+Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
+  auto read = [&db = parts_.db] { return kv::swept_up_to(db); };
+  auto reading = kv::on_lane<std::uint64_t>(parts_.lane, read);
+  const Result<std::uint64_t> swept = co_await std::move(reading);
+  engine::Maintenance& maintenance = engine::maintenance(parts_.db);
+  const engine::WriteState writes = maintenance.health().writes;
+  if (writes == engine::WriteState::failed) co_return std::nullopt;
+  const engine::Stats stats = parts_.db.stats();
+  ReclaimSignals signals{parts_.loop.clock().now(), stats.last_sequence, stats.log_bytes,
+                         stats.memtable_bytes};
+  signals.disk_full = writes != engine::WriteState::accepting;
+  signals.slow_scans = maintenance.take_scan_cleanup_request();
+  if (swept) {
+    signals.bucket_swept = swept_.has_value() && *swept_ != *swept;
+    swept_ = *swept;
+  }
+  co_return policy_.next(signals);
+}
+
+// An error does not end the pass: on a full disk the next file may be the one that makes room.
+Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& progress) {
+  if (pass.flush) {
+    auto flush = [&db = parts_.db] { return db.flush_sync(); };
+    auto flushing = kv::on_lane<void>(parts_.lane, flush);
+    const Status flushed = co_await std::move(flushing);
+    if (!flushed) progress.error = flushed.error().message;
+  }
+  engine::Maintenance& maintenance = engine::maintenance(parts_.db);
+  const std::vector<std::uint64_t> files = maintenance.table_files();
+  progress.files = files.size();
+  std::uint64_t cost = 0;
+  for (const std::uint64_t file : files) {
+    if (closing_) co_return;
+    const engine::ReclaimOptions options{pass.garbage_permille, pass.garbage_bytes,
+                                         parts_.loop.random().next()};
+    auto work = [&maintenance, file, options] { return maintenance.reclaim(file, options); };
+    auto reclaiming = kv::on_lane<engine::Reclaimed>(parts_.lane, work);
+    const Result<engine::Reclaimed> reclaimed = co_await std::move(reclaiming);
+    ++progress.files_done;
+    if (!reclaimed) {
+      progress.error = reclaimed.error().message;
+      continue;
+    }
+    cost += reclaimed->sampling_cost;
+    progress.freed_bytes += reclaimed->freed_bytes;
+    if (reclaimed->sampling_cost > 0 && !closing_)
+      co_await timer_->wait_until(parts_.loop.clock().now() + pause_between_files);
+  }
+  policy_.finished(parts_.loop.clock().now(), cost, progress.freed_bytes > 0);
+  if (progress.freed_bytes > 0)
+    spdlog::debug("msg=\"disk space reclaimed\" bytes={}", progress.freed_bytes);
+}
+
+}  // namespace ouro::node

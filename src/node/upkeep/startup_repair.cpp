@@ -1,0 +1,121 @@
+#include "node/upkeep/startup_repair.hpp"
+
+#include "cluster/state/state_view.hpp"
+#include "engine/offline/repair.hpp"
+#include "kv/storage/tables.hpp"
+#include "node/recovery.hpp"
+#include "node/repaired_meta.hpp"
+#include "node/storage.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+/// A database, and the steps that decide about its repair.
+struct RepairableDatabase {
+  std::string directory;
+  OpenDatabase open;
+  std::function<Status(engine::Db&)> check;        ///< Reads what start-up depends on.
+  std::function<bool(engine::Db*)> is_replicated;  ///< Null argument: it did not open.
+  engine::RepairOptions repair;
+};
+
+// A table file that the manifest names and that is missing is reported as not_found.
+bool needs_repair(const Error& error) {
+  return error.code == ErrorCode::corruption || error.code == ErrorCode::not_found;
+}
+
+Result<std::unique_ptr<engine::Db>> open_repairing(FileSystem& files,
+                                                   const RepairableDatabase& database) {
+  Result<std::unique_ptr<engine::Db>> db = database.open();
+  const Status sound = db ? database.check(**db) : Status(db.error());
+  if (sound || !needs_repair(sound.error())) return db;
+  if (!database.is_replicated(db ? db->get() : nullptr)) {
+    const std::string advice =
+        sound.error().message +
+        ". This node knows of no other copy, so nothing was discarded: restore a backup, or run "
+        "`ouro engine repair " +
+        database.directory + "` to keep what is readable";
+    if (!db) return Error{ErrorCode::corruption, advice};
+    spdlog::error("msg=\"stored data is corrupt\" cause={:?}", advice);
+    return db;
+  }
+  spdlog::error(
+      "msg=\"database is corrupt; repairing it, then fetching its content from other members\" "
+      "directory={:?} cause={:?}",
+      database.directory, sound.error().message);
+  if (db) db->reset();
+  const auto repaired = engine::repair(files, database.directory, database.repair);
+  if (!repaired) return repaired.error();
+  return database.open();
+}
+
+Status verify_completely(engine::Db& db) {
+  const auto report = db.verify();
+  if (!report) return report.error();
+  if (report->damage.empty()) return {};
+  return Error{ErrorCode::corruption, report->damage.front()};
+}
+
+// Damage anywhere else is repaired while the node serves.
+Status read_arc_rows(engine::Db& data) {
+  const auto rows = data.scan(kv::clocks_table, {kv::clock_prefix(), {}});
+  for (rows->seek_to_first(); rows->valid();) rows->next();
+  return rows->status();
+}
+
+bool has_other_members(engine::Db* meta, const NodeConfig& config, const OpenDatabase& open_data) {
+  if (meta != nullptr)
+    if (const Result<Standing> standing = look(*meta); standing && standing->state)
+      return !contacts_of(*standing).empty();
+  if (!config.seeds.empty() || (config.founding && config.founding->nodes.size() > 1)) return true;
+  const auto data = open_data();
+  if (!data) return false;
+  const Result<bool> wrote = others_wrote(**data, config.self);
+  return wrote && *wrote;
+}
+
+bool all_arcs_have_other_replicas(engine::Db& meta) {
+  const Result<Standing> standing = look(meta);
+  if (!standing || !standing->state) return false;
+  const cluster::View view = cluster::view_of(*standing->state);
+  const auto is_other = [&](NodeId node) {
+    const cluster::Node* const member = view.node(node);
+    return node != standing->identity.node && member != nullptr && !member->lost;
+  };
+  for (const unsigned family : view.families())
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const cluster::Replicas replicas = view.replicas(arc, family);
+      if (replicas.contains(standing->identity.node) &&
+          std::ranges::none_of(replicas.reads, is_other))
+        return false;
+    }
+  return true;
+}
+
+}  // namespace
+
+Status open_or_repair(Storage& storage, FileSystem& files, const NodeConfig& config,
+                      const DatabaseOpeners& open) {
+  RepairableDatabase meta{config.directory + "/meta", open.meta, verify_completely, {}, {}};
+  meta.is_replicated = [&](engine::Db* db) { return has_other_members(db, config, open.data); };
+  auto meta_db = open_repairing(files, meta);
+  if (!meta_db) return meta_db.error();
+  storage.meta = std::move(*meta_db);
+
+  RepairableDatabase data{config.directory + "/data", open.data, read_arc_rows, {}, {}};
+  data.is_replicated = [&](engine::Db*) { return all_arcs_have_other_replicas(*storage.meta); };
+  data.repair.salvage = true;  // the clocks are given up, so a gap in the log does no harm
+  data.repair.tables = kv::data_tables();
+  auto data_db = open_repairing(files, data);
+  if (!data_db) return data_db.error();
+  storage.data = std::move(*data_db);
+  return {};
+}
+
+}  // namespace ouro::node

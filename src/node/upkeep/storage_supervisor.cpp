@@ -1,0 +1,132 @@
+#include "node/upkeep/storage_supervisor.hpp"
+
+#include "engine/maintenance.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/reply.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration supervisor_tick = std::chrono::seconds(1);
+
+api::StorageIssue write_issue(const engine::Health& health) {
+  if (!health.cause) return {};
+  const std::string& cause = health.cause->message;
+  if (health.writes == engine::WriteState::failed)
+    return {
+        "storage failed: " + cause,
+        "check the disk and restart the node; if the disk is broken, use `ouro cluster replace`"};
+  if (health.writes == engine::WriteState::disk_full)
+    return {cause,
+            "free or add disk space, delete keys or drop a bucket; writes resume automatically"};
+  if (health.cause->code == ErrorCode::no_space)
+    return {"the disk is full: " + cause, "free or add disk space; writes resume automatically"};
+  return {"out of file descriptors: " + cause,
+          "close idle connections or raise the limit on open files; writes resume automatically"};
+}
+
+// The metadata is in memory and is read from disk only at start-up.
+api::StorageIssue metadata_issue(const engine::Health& meta) {
+  if (meta.damaged.empty()) return {};
+  return {meta.damaged.front().path + " is corrupt; the node runs on its metadata in memory",
+          "check the disk; the next start fetches the metadata from the other members, if there "
+          "are any"};
+}
+
+void log_change(const api::StorageIssue& before, const api::StorageIssue& now, const char* began,
+                const char* ended) {
+  if (now == before) return;
+  if (now.text.empty())
+    spdlog::info("msg=\"{}\"", ended);
+  else
+    spdlog::error("msg=\"{}\" cause={:?} remedy={:?}", began, now.text, now.remedy);
+}
+
+}  // namespace
+
+StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config)
+    : loop_(loop),
+      storage_(storage),
+      // The engine limits the memtable to an eighth of its memory.
+      reclaimer_({*storage.data, *storage.upkeep_lane, loop,
+                  std::min(config.memtable_bytes, config.memory_bytes / 8)}),
+      timer_(loop.clock().make_timer()),
+      nursery_(loop.executor(), loop.clock()) {
+  report_.publish(std::make_shared<const api::StorageReport>());
+}
+
+void StorageSupervisor::start() { nursery_.spawn(run()); }
+
+Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate) {
+  repair_.emplace(
+      loop_, kv::RangeRebuild::Parts{std::move(node), gate, loop_.peers(), *storage_.upkeep_lane});
+  return repair_->load();
+}
+
+void StorageSupervisor::start_upkeep() {
+  reclaimer_.start();
+  repair_->start();
+}
+
+void StorageSupervisor::provide(api::NodeDocuments& documents) {
+  documents.provide("compact", [this](const api::DocumentRequest&) {
+    return on_executor(loop_.executor(), compaction_status(true));
+  });
+  documents.provide("compaction", [this](const api::DocumentRequest&) {
+    return on_executor(loop_.executor(), compaction_status(false));
+  });
+}
+
+Task<std::string> StorageSupervisor::compaction_status(bool start) {
+  if (start) reclaimer_.compact();
+  co_return api::compaction_json(reclaimer_.status(), storage_.data->stats().table_bytes);
+}
+
+void StorageSupervisor::retire() { engine::maintenance(*storage_.data).stop_resuming(); }
+
+Task<void> StorageSupervisor::close() {
+  closing_ = true;
+  timer_->wake();
+  if (repair_) co_await repair_->close();
+  co_await reclaimer_.close();
+  co_await nursery_.close();
+}
+
+// On the scrub's lane, whose jobs are short: the upkeep lane may be waiting for a long compaction.
+Task<void> StorageSupervisor::run() {
+  while (!closing_) {
+    publish();  // first, so that even a short suspension is logged
+    for (engine::Db* const db : {storage_.meta.get(), storage_.data.get()}) {
+      auto work = [db] { return engine::maintenance(*db).resume(); };
+      auto resuming = kv::on_lane<void>(*storage_.scrub_lane, work);
+      static_cast<void>(co_await std::move(resuming));  // health() has the cause
+    }
+    publish();
+    if (!closing_) co_await timer_->wait_until(loop_.clock().now() + supervisor_tick);
+  }
+}
+
+void StorageSupervisor::publish() {
+  const engine::Health meta = engine::maintenance(*storage_.meta).health();
+  const engine::Health data = engine::maintenance(*storage_.data).health();
+  api::StorageReport now;
+  now.writes = write_issue(meta.writes > data.writes ? meta : data);
+  if (repair_) {
+    now.corruption = repair_->issue();
+    now.rebuilding = repair_->rebuilding();
+  }
+  if (now.corruption.text.empty()) now.corruption = metadata_issue(meta);
+  const api::StorageReport before = report();
+  log_change(before.writes, now.writes, "storage rejects writes", "storage accepts writes again");
+  log_change(before.corruption, now.corruption, "stored data is corrupt", "corruption repaired");
+  report_.publish(std::make_shared<const api::StorageReport>(std::move(now)));
+}
+
+}  // namespace ouro::node

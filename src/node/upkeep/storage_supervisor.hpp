@@ -1,0 +1,57 @@
+// Keeps a node's databases writable, compact and intact, and reports when they are not.
+#pragma once
+
+#include "api/monitoring/documents/node_documents.hpp"
+#include "api/monitoring/vitals/storage_report.hpp"
+#include "base/published.hpp"
+#include "kv/repair/refill.hpp"
+#include "kv/storage/rebuild_gate.hpp"
+#include "node/storage.hpp"
+#include "node/upkeep/corruption_repair.hpp"
+#include "node/upkeep/space_reclaimer.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace ouro::node {
+
+/// For use on the control loop, unless noted. Borrows what it is given.
+class StorageSupervisor {
+ public:
+  StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config);
+
+  /// Resumes suspended writes from now on. Call before the node's first asynchronous commit.
+  void start();
+  /// Restores an unfinished rebuild. Call before the node serves.
+  Status load(kv::RepairedNode node, kv::RebuildGate& gate);
+  /// Begins to reclaim space and to repair corruption. Call once the node answers its peers.
+  void start_upkeep();
+  /// Serves the documents "compact" and "compaction".
+  void provide(api::NodeDocuments& documents);
+
+  /// The node is shutting down: writes that wait for a full disk fail instead.
+  void retire();
+  Task<void> close();
+
+  /// At most a second old. Any thread.
+  api::StorageReport report() const { return *report_.share(); }
+
+ private:
+  Task<void> run();
+  void publish();
+  Task<std::string> compaction_status(bool start);
+
+  Loop& loop_;
+  const Storage& storage_;
+  SpaceReclaimer reclaimer_;
+  std::optional<CorruptionRepair> repair_;
+  Published<api::StorageReport> report_;
+  std::unique_ptr<Timer> timer_;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

@@ -12,6 +12,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/readiness.hpp"
@@ -19,6 +20,7 @@
 #include "node/scrub.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -77,6 +79,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
+        supervisor_(world.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -89,6 +92,7 @@ class Node::Impl {
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
+    storage_.upkeep_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -148,6 +152,7 @@ class Node::Impl {
         Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
+    administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
     const Result<unsigned> stored = co_await cut_arcs();
@@ -167,6 +172,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
+    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
+      co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -219,7 +226,7 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(config.transfer_bytes_per_second);
+    administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request, config.query_plus_literal};
@@ -233,6 +240,7 @@ class Node::Impl {
   }
 
   Status build_shards(kv::HomeMap map) {
+    time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -247,6 +255,7 @@ class Node::Impl {
                              readiness_,
                              config_.transfer_bytes_per_second,
                              *storage_.horizon,
+                             *time_,
                              hint_arrivals_,
                              config_.hints,
                              repair_limits(),
@@ -256,7 +265,7 @@ class Node::Impl {
                              config_.slow_request,
                              config_.query_plus_literal};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
-      shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
+      shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
       const Status loaded = shard->home.load();
       if (loaded) continue;
@@ -295,6 +304,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    supervisor_.provide(documents);
   }
 
   static Task<std::string> tell_log(api::DocumentRequest request) {
@@ -340,6 +350,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
@@ -365,12 +376,15 @@ class Node::Impl {
 
   Task<void> retire_here() {
     readiness_.retire();
+    supervisor_.retire();
     if (control_) co_await control_->hand_over();
   }
 
   Task<void> close_here() {
     closing_ = true;
+    supervisor_.retire();
     co_await nursery_.close();
+    co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -395,6 +409,7 @@ class Node::Impl {
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
+  std::optional<ClockMonitor> time_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop
@@ -402,6 +417,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;

@@ -1,6 +1,6 @@
 base = declare_dependency(
   link_with: static_library('base',
-    'base64.cpp', 'check.cpp', 'coding.cpp', 'file_system.cpp', 'hash.cpp', 'lane_pool.cpp', 'pages.cpp',
+    'base64.cpp', 'byte_semaphore.cpp', 'check.cpp', 'coding.cpp', 'file_system.cpp', 'hash.cpp', 'lane_pool.cpp', 'pages.cpp',
     'published.cpp', 'random.cpp', 'result.cpp',
     include_directories: here, dependencies: [boost, xxhash]),
   include_directories: here,

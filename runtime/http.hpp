@@ -90,6 +90,9 @@ class HttpHandler {
  public:
   virtual ~HttpHandler() = default;
 
+  /// Bodies up to this size never wait for memory: the number of connections bounds them.
+  static constexpr std::uint64_t small_body = 16 << 10;
+
   /// Looks at the head before the body is read. A response with status 0 means "go on, with at most
   /// `body_size_max` bytes of body" (more is answered 413 through refuse()); any other is sent at
   /// once and, if a body was announced, the connection is closed.
@@ -102,6 +105,10 @@ class HttpHandler {
                          .head_content_length = 0};
     std::uint64_t body_size_max = 0;
     const void* route = nullptr;  ///< For HttpHead::route.
+    /// Memory that the handler needs in addition to the body, to decompress it.
+    std::uint64_t body_expansion = 0;
+    /// Counted from HttpRequest::received. It limits how long a large body waits for memory.
+    Duration timeout = std::chrono::seconds(5);
   };
   virtual Admission admit(const HttpHead& head) = 0;
 

@@ -18,6 +18,19 @@ struct Resources {
   std::uint64_t disk_free = 0;   ///< That can still be written,
   std::uint64_t disk_total = 0;  ///< of so much on the disk.
   WallTime started = 0;
+
+  /// Client connections that were rejected because of one limit.
+  struct Rejections {
+    std::uint64_t total = 0;
+    bool recent = false;  ///< One of them was within the last minute.
+  };
+  Rejections rejected_for_files{};
+  Rejections rejected_for_connections{};
+  std::uint64_t open_files_reserved = 0;     ///< Descriptors that clients may not use.
+  std::uint64_t memory_bound = 0;            ///< The planned maximum of `resident`.
+  std::uint64_t request_bodies = 0;          ///< Reserved for large request bodies.
+  std::uint64_t request_bodies_waiting = 0;  ///< Number of requests that wait for that memory.
+  std::uint64_t log_lines_dropped = 0;
 };
 
 }  // namespace ouro

@@ -165,7 +165,8 @@ Status PosixRandomFile::read(std::uint64_t offset, std::span<char> into, ReadMod
       can_tell_cached_.store(false, std::memory_order_relaxed);
       continue;
     }
-    if (got < 0 && no_wait && errno == EAGAIN)
+    // Linux 5.9 and 5.10 may return 0 instead of EAGAIN (readv(2), BUGS).
+    if (no_wait && (got < 0 ? errno == EAGAIN : got == 0 && offset < size_))
       return Error{ErrorCode::would_block, "read " + path_ + ": not in memory"};
     if (got < 0) return failure(errno, offset);
     if (got == 0)

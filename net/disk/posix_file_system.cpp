@@ -142,7 +142,13 @@ Status PosixFileSystem::create_directory(const std::string& path) {
     if (made.error().code == ErrorCode::exists && is_directory(path)) return {};  // someone else's
     return made.error();
   }
-  return sync_directory(parent);
+  Status synced = sync_directory(parent);
+  if (synced || synced.error().code != ErrorCode::denied) return synced;
+  // A parent without read permission cannot be opened for fsync.
+  const Result<FileDescriptor> made = open_file(path, O_RDONLY | O_DIRECTORY);
+  if (!made) return made.error();
+  if (::syncfs(made->get()) != 0) return system_error(errno, "sync", path);
+  return {};
 }
 
 Status PosixFileSystem::remove(const std::string& path) {

@@ -25,6 +25,7 @@ constexpr std::size_t batch_max = 256 << 10;
 constexpr std::size_t linger_bytes_max = 16 << 20;
 /// Whoever connected just before the server stopped has this time for a request.
 constexpr Duration last_call = std::chrono::milliseconds(250);
+constexpr unsigned empty_lines_max = 8;
 
 }  // namespace
 
@@ -52,19 +53,16 @@ void HttpConnection::start() {
   read();
 }
 
-void HttpConnection::start_refused() {
-  now_ = shared_->clock.now();
-  refuse({.status = 503, .code = "overloaded", .detail = "there are too many connections"});
-  run();
-}
-
 void HttpConnection::close() {
   if (phase_ == Phase::closed) return;
+  const auto self = std::exchange(queued_self_, nullptr);
+  if (phase_ != Phase::answering) body_permit_.release();  // else the handler still has the body
   phase_ = Phase::closed;
   error_code ignored;
+  // Without chunked encoding, only a reset tells the client that the body is incomplete.
+  if (unframed_ && (source_ || !batch_.empty()))
+    socket_.set_option(asio::socket_base::linger(true, 0), ignored);
   socket_.close(ignored);
-  shared_->body_bytes -= body_accounted_;
-  body_accounted_ = 0;
   parked_.reset();
   if (source_) std::exchange(source_, nullptr)->stop(HttpStop::client_gone);
   shared_->open[index_] = shared_->open.back();
@@ -95,12 +93,15 @@ void HttpConnection::sweep(Instant now) {
   if (writing_) {
     const bool slow = taken_.is_slow(now, options.write_stall, options.write_rate_min);
     if (now >= write_deadline_ || slow) close();
+  } else if (over_limit_ && is_idle()) {
+    if (now >= deadline_ && refuse_over_limit()) run();
+  } else if (is_queued()) {
+    if (now >= deadline_) run();
   } else if (phase_ == Phase::lingering || is_idle()) {
     if (now >= deadline_) close();
   } else if (phase_ == Phase::head) {
     if (now >= deadline_ && refuse_slow("the head of the request took too long")) run();
-  } else if (phase_ == Phase::body &&
-             received_.is_slow(now, options.body_grace, options.body_rate_min)) {
+  } else if (phase_ == Phase::body && body_is_too_slow(now)) {
     if (refuse_slow("the body of the request came too slowly")) run();
   }
 }
@@ -125,6 +126,9 @@ bool HttpConnection::step() {
   switch (phase_) {
     case Phase::head:
       return step_head();
+    case Phase::queued:
+    case Phase::queued_midway:
+      return step_queued();
     case Phase::body:
       return step_body();
     case Phase::answering:
@@ -136,9 +140,19 @@ bool HttpConnection::step() {
   }
 }
 
+/// RFC 9112, section 2.2: some clients send CR LF after a body. False if no request has begun.
+bool HttpConnection::skip_empty_lines() {
+  for (; !head_started_ && empty_lines_ < empty_lines_max; ++empty_lines_, begin_ += 2) {
+    const std::string_view unread(buffer_.get() + begin_, end_ - begin_);
+    if (unread.empty() || unread == "\r") return false;
+    if (!unread.starts_with("\r\n")) break;
+  }
+  return begin_ != end_;
+}
+
 bool HttpConnection::step_head() {
   const HttpServerOptions& options = shared_->options;
-  if (last_ || writing_ || begin_ == end_) return false;
+  if (last_ || writing_ || !skip_empty_lines()) return false;
   if (batch_.count() >= options.pipelining_max || batch_.size() >= batch_max) return false;
   if (!head_started_) {
     head_started_ = true;
@@ -167,6 +181,10 @@ bool HttpConnection::on_head(std::string_view bytes) {
   const HttpHead& head = request_.head;
   request_.received = now_;
   phase_ = Phase::body;
+  if (over_limit_) {
+    if (!shared_->options.is_monitoring(head)) return refuse_over_limit();
+    traits_.keep_alive = false;
+  }
   HttpHandler::Admission admission = shared_->handler.admit(head);
   request_.head.route = admission.route;
   if (admission.refusal.status != 0) {
@@ -174,40 +192,7 @@ bool HttpConnection::on_head(std::string_view bytes) {
     respond(std::move(admission.refusal));
     return true;
   }
-  body_.start(head, admission.body_size_max);
-  received_ = {now_, 0};
-  if (body_.bad()) return refuse(body_.problem());
-  if (!account_body()) return true;
-  if (traits_.expects_continue && begin_ == end_ && !body_.done()) batch_.add_continue();
-  return true;
-}
-
-/// Counts what the body holds against the bound on all bodies.
-bool HttpConnection::account_body() {
-  shared_->body_bytes += body_.held() - body_accounted_;
-  body_accounted_ = body_.held();
-  if (shared_->body_bytes <= shared_->options.body_bytes_max) return true;
-  // Nothing is being read into it now: its memory is free before the refusal is even written.
-  body_.reset();
-  shared_->body_bytes -= body_accounted_;
-  body_accounted_ = 0;
-  refuse({.status = 503,
-          .code = "overloaded",
-          .detail = "the bodies of requests under way hold too much memory: try again later"});
-  return false;
-}
-
-bool HttpConnection::step_body() {
-  const std::size_t used = body_.feed({buffer_.get() + begin_, end_ - begin_});
-  begin_ += used;
-  received_.bytes += used;
-  if (body_.bad()) return refuse(body_.problem());
-  if (!account_body()) return true;
-  if (!body_.done()) return false;
-  request_.body = body_.take();
-  phase_ = Phase::answering;
-  start_answer();
-  return true;
+  return begin_body(admission);
 }
 
 void HttpConnection::start_answer() {
@@ -233,6 +218,7 @@ Task<void> HttpConnection::answer_requests(std::shared_ptr<HttpConnection> self)
   HttpConnection* const connection = self.get();
   auto park = [connection](auto handler) { connection->park(std::move(handler)); };
   while (connection->phase_ != Phase::closed) {
+    ++connection->shared_->running_handlers;
     try {
       if (connection->source_) {
         Task<void> asked = connection->ask_source();
@@ -245,6 +231,7 @@ Task<void> HttpConnection::answer_requests(std::shared_ptr<HttpConnection> self)
     } catch (...) {
       connection->fail();  // one broken request must not end the others
     }
+    --connection->shared_->running_handlers;
     auto next =
         asio::async_initiate<const asio::use_awaitable_t<>, void()>(park, asio::use_awaitable);
     co_await std::move(next);
@@ -275,6 +262,7 @@ bool HttpConnection::step_answer() {
   HttpResponse response = std::move(*response_);
   response_.reset();
   request_.body = SharedBytes();
+  body_permit_.release();
   if (response.status == 0)
     return refuse({.status = 500, .code = "internal", .detail = "the request failed unexpectedly"});
   respond(std::move(response));
@@ -282,6 +270,7 @@ bool HttpConnection::step_answer() {
 }
 
 void HttpConnection::respond(HttpResponse response) {
+  over_limit_.reset();
   const std::shared_ptr<HttpBodySource> source =
       request_.head.method == HttpMethod::head ? nullptr : response.stream;
   // What the client has sent ahead is answered first.
@@ -304,13 +293,12 @@ void HttpConnection::end_response() {
   head_started_ = false;
   deadline_ = now_ + shared_->options.idle_timeout;
   if (begin_ == end_) begin_ = end_ = 0;
-  if (last_) return;  // a refused body may still be read into
-  shared_->body_bytes -= body_accounted_;
-  body_accounted_ = 0;
+  empty_lines_ = 0;
 }
 
 void HttpConnection::begin_stream(std::shared_ptr<HttpBodySource> source) {
   phase_ = Phase::streaming;
+  unframed_ = traits_.version_1_0;
   // A client that vanished without a word is given up once what was sent stays unacknowledged.
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(shared_->options.write_stall);
   const int milliseconds = static_cast<int>(patience.count());
@@ -416,7 +404,7 @@ bool HttpConnection::flush() {
 }
 
 void HttpConnection::await_input() {
-  if (writing_ || phase_ == Phase::answering) return;
+  if (writing_ || phase_ == Phase::answering || is_queued()) return;
   if (phase_ == Phase::streaming) return watch_client();
   if (last_ && phase_ == Phase::head) return linger();
   if (reading_) return;

@@ -32,16 +32,22 @@ struct HttpConnections {
         executor(std::move(loop)),
         clock(loop_clock),
         handler(request_handler),
+        body_budget(options.body_budget.value_or(ByteSemaphore(options.body_bytes_max))),
         closed(loop_clock.make_timer()) {}
+
+  void note_rejected(ConnectionLimit limit) const {
+    if (options.rejected) options.rejected(limit);
+  }
 
   HttpServerOptions options;
   asio::any_io_executor executor;
   Clock& clock;
   HttpHandler& handler;
-  std::string date;              ///< The value of the Date field, renewed by the server.
-  bool parting = false;          ///< Clients are asked to go elsewhere.
-  bool finishing = false;        ///< Nothing is begun any more but what has arrived.
-  std::uint64_t body_bytes = 0;  ///< Held by request bodies.
+  std::string date;        ///< The value of the Date field, renewed by the server.
+  bool parting = false;    ///< Clients are asked to go elsewhere.
+  bool finishing = false;  ///< Nothing is begun any more but what has arrived.
+  ByteSemaphore body_budget;
+  std::size_t running_handlers = 0;
   std::vector<HttpConnection*> open;
   std::unique_ptr<Timer> closed;  ///< Woken whenever a connection has closed.
 };
@@ -54,8 +60,8 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
 
   /// Begins to read requests.
   void start();
-  /// Answers 503 without reading a request, then closes.
-  void start_refused();
+  /// Serves one monitoring request if it arrives promptly, and responds 503 otherwise; then closes.
+  void start_over_limit(ConnectionLimit limit);
   /// Closes if a deadline has passed or bytes come too slowly.
   void sweep(Instant now);
   /// Closes if no request is under way or has arrived; otherwise its response will be the last.
@@ -63,7 +69,16 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void close();
 
  private:
-  enum class Phase : std::uint8_t { head, body, answering, streaming, lingering, closed };
+  enum class Phase : std::uint8_t {
+    head,
+    queued,         ///< Waits for memory before the body.
+    queued_midway,  ///< The same within a chunked body that has turned out to be large.
+    body,
+    answering,
+    streaming,
+    lingering,
+    closed
+  };
   /// Bytes that go one way since some moment.
   struct Flow {
     Instant since{};
@@ -81,9 +96,16 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool step();
   bool step_head();
   bool on_head(std::string_view bytes);
-  bool on_body();
+  bool skip_empty_lines();
+  bool begin_body(const HttpHandler::Admission& admission);
+  bool start_body();
+  bool reserve_body(std::uint64_t bytes, Phase waiting);
+  bool step_queued();
   bool step_body();
-  bool account_body();
+  bool refuse_body();
+  bool body_is_too_slow(Instant now) const;
+  bool is_queued() const { return phase_ == Phase::queued || phase_ == Phase::queued_midway; }
+  bool refuse_over_limit();
   void start_answer();
   bool step_answer();
   bool step_stream();
@@ -117,7 +139,10 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool writing_ = false;
   bool last_ = false;  ///< The last response is in the batch.
   bool head_started_ = false;
-  Instant now_{};  ///< When the present event began.
+  bool unframed_ = false;     ///< The last response is a stream that ends with the connection.
+  unsigned empty_lines_ = 0;  ///< Skipped since the last request.
+  std::optional<ConnectionLimit> over_limit_;  ///< Set until its only request arrives.
+  Instant now_{};                              ///< When the present event began.
   Instant deadline_{};
   Instant write_deadline_{};
   Flow taken_;  ///< Of the batch, since the client did not take all at once.
@@ -132,8 +157,13 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   HeadScanner scanner_;
   HeadTraits traits_;
   BodyReader body_;
-  Flow received_;                     ///< Of the body.
-  std::uint64_t body_accounted_ = 0;  ///< Our part of shared_->body_bytes.
+  Flow received_;               ///< Of the body.
+  std::uint64_t body_max_ = 0;  ///< This and the next two are from the request's Admission.
+  std::uint64_t body_expansion_ = 0;
+  Duration body_timeout_{};
+  bool body_reserved_ = false;  ///< body_permit_ was requested for this body.
+  ByteSemaphore::Permit body_permit_;
+  std::shared_ptr<HttpConnection> queued_self_;  ///< While queued, no operation keeps it alive.
 
   HttpRequest request_;
   std::optional<HttpResponse> response_;

@@ -1,6 +1,7 @@
 #include "net/http/http_server.hpp"
 
 #include "net/http/http_connection.hpp"
+#include "net/os/file_limit.hpp"
 #include "runtime/time_text.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -86,7 +87,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   }
 
   void stop_accepting() {
-    shared_->finishing = true;
+    if (std::exchange(shared_->finishing, true)) return;
     const std::vector<HttpConnection*> open = shared_->open;
     for (HttpConnection* connection : open) connection->finish();
     admit_all();
@@ -116,6 +117,8 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
             // Out of descriptors most likely: the connection waits in the backlog until the next
             // sweep.
             self->accept_later_ = true;
+            if (error == asio::error::no_descriptors)
+              self->shared_->note_rejected(ConnectionLimit::open_files);
             return;
           }
           self->admit(std::move(socket));
@@ -136,13 +139,18 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
 
   void admit(tcp::socket socket) {
     const std::size_t open = shared_->open.size();
-    const std::size_t limit = shared_->options.connections_max;
-    if (open >= limit + refusals_max) return;
+    const std::size_t most = shared_->options.connections_max;
+    const DescriptorRange range = descriptor_range(socket.native_handle(), open_files_limit());
+    const bool has_files = range == DescriptorRange::client;
+    const ConnectionLimit limit =
+        has_files ? ConnectionLimit::connections : ConnectionLimit::open_files;
+    if (open >= most + refusals_max || range == DescriptorRange::reserved)
+      return shared_->note_rejected(limit);
     const auto connection = std::make_shared<HttpConnection>(shared_, std::move(socket));
-    if (open < limit)
+    if (open < most && has_files)
       connection->start();
     else
-      connection->start_refused();
+      connection->start_over_limit(limit);
   }
 
   void schedule_sweep() {
@@ -199,6 +207,10 @@ std::uint16_t HttpServer::port() const { return impl_->port(); }
 std::size_t HttpServer::connection_count() const { return impl_->shared().open.size(); }
 
 void HttpServer::say_farewell() { impl_->shared().parting = true; }
+
+void HttpServer::stop_accepting() { impl_->stop_accepting(); }
+
+std::size_t HttpServer::running_handlers() const { return impl_->shared().running_handlers; }
 
 Task<void> HttpServer::stop(Instant deadline) {
   const std::shared_ptr<Impl> impl = impl_;

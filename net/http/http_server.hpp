@@ -1,6 +1,7 @@
 // Where do HTTP requests come in? A listener and its connections on one event loop.
 #pragma once
 
+#include "base/byte_semaphore.hpp"
 #include "base/result.hpp"
 #include "net/http/http_codec.hpp"
 #include "runtime/clock.hpp"
@@ -10,9 +11,16 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ouro::net {
+
+/// The limit that a new connection exceeds.
+enum class ConnectionLimit : std::uint8_t {
+  connections,  ///< HttpServerOptions::connections_max.
+  open_files,   ///< Only descriptors reserved for storage and peers are left (os/file_limit.hpp).
+};
 
 /// The defaults are meant for production; tests shorten the times.
 struct HttpServerOptions {
@@ -34,6 +42,12 @@ struct HttpServerOptions {
   /// Hears of every answer that leaves, whoever made it, and how long it took since the request's
   /// head was read. The head is empty if it could not be read. Must not wait.
   std::function<void(const HttpHead&, const HttpResponse&, Duration)> answered{};
+  /// A budget for large bodies that several servers share. It replaces body_bytes_max.
+  std::optional<ByteSemaphore> body_budget{};
+  /// Selects requests that are served even on a connection over a limit, one per connection.
+  std::function<bool(const HttpHead&)> is_monitoring{};
+  /// Called for each connection that is rejected. Must not wait.
+  std::function<void(ConnectionLimit)> rejected{};
 };
 
 /// Serves one handler. For use on the executor's loop only; creating it before the loop runs is
@@ -58,6 +72,11 @@ class HttpServer {
   /// Every answer asks its client from now on to connect anew: elsewhere, if something deals
   /// clients out. All are served as before.
   void say_farewell();
+
+  /// The first half of stop(), without the wait: lets several servers drain at the same time.
+  void stop_accepting();
+  /// Requests whose handler has not returned, including those of closed connections.
+  std::size_t running_handlers() const;
 
   /// Stops accepting, closes idle connections, lets requests under way be answered, also those that
   /// have only just arrived, and closes what is left at `deadline`. The server may be destroyed

@@ -1,6 +1,7 @@
 #include "net/peer/peer_connection.hpp"
 
 #include "base/check.hpp"
+#include "net/peer/host_resolver.hpp"
 #include "runtime/hello.hpp"
 
 #include <boost/asio/connect.hpp>
@@ -41,7 +42,6 @@ PeerConnection::PeerConnection(PeerContext& context, Events& events)
     : context_(context),
       events_(&events),
       socket_(context.executor),
-      resolver_(context.executor),
       heard_(context.clock.now()),
       sent_(heard_) {}
 
@@ -66,16 +66,21 @@ void PeerConnection::begin_dial(const std::string& host, std::uint16_t port) {
     connect({tcp::endpoint(address, port)});
     return;
   }
-  resolver_.async_resolve(
-      host, std::to_string(port),
-      [self = shared_from_this(), host](const error_code& error, const auto& results) {
-        if (self->closed()) return;
-        if (error) {
-          self->fail(Error{ErrorCode::unreachable, "resolve " + host + ": " + error.message()});
-          return;
-        }
-        self->connect(std::vector<tcp::endpoint>(results.begin(), results.end()));
-      });
+  auto resolved = [weak = weak_from_this(), host, port](const HostResolver::Addresses& addresses) {
+    const auto self = weak.lock();
+    if (!self || self->closed()) return;
+    if (!addresses)
+      return self->fail(
+          Error{ErrorCode::unreachable, "resolve " + host + ": " + addresses.error().message});
+    std::vector<tcp::endpoint> endpoints;
+    for (const asio::ip::address& each : *addresses) endpoints.emplace_back(each, port);
+    self->connect(endpoints);
+  };
+  const HostResolver* const resolver = context_.options.resolver;
+  resolving_ = (resolver != nullptr ? *resolver : HostResolver::system())
+                   .resolve(host, [resolved, loop = context_.executor](const auto& addresses) {
+                     asio::post(loop, [resolved, addresses] { resolved(addresses); });
+                   });
 }
 
 void PeerConnection::connect(const std::vector<tcp::endpoint>& endpoints) {
@@ -383,7 +388,7 @@ void PeerConnection::fail(Error reason) {
 void PeerConnection::close() {
   events_ = nullptr;
   open_ = false;
-  resolver_.cancel();
+  resolving_.reset();
   error_code ignored;
   socket_.close(ignored);
 }

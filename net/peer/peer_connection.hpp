@@ -144,7 +144,7 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   PeerContext& context_;
   Events* events_;  // null once closed
   asio::ip::tcp::socket socket_;
-  asio::ip::tcp::resolver resolver_;
+  std::shared_ptr<void> resolving_;  // cancels the DNS request when dropped
 
   bool dialled_ = false;
   bool stranger_ = false;  // says so of itself

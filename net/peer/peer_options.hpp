@@ -13,6 +13,8 @@
 
 namespace ouro::net {
 
+class HostResolver;
+
 struct PeerOptions {
   PeerLane kept = PeerLane::foreground;                  ///< Dialled at once and always again.
   std::size_t calls_max = 4096;                          ///< Under way per peer and lane.
@@ -26,6 +28,7 @@ struct PeerOptions {
   Duration silence_max = std::chrono::seconds(2);        ///< Then a connection counts as dead.
   Duration backoff_min = std::chrono::milliseconds(50);  ///< Between dials, doubling
   Duration backoff_max = std::chrono::seconds(1);        ///< up to this, plus up to half as much.
+  const HostResolver* resolver = nullptr;  ///< Null: the system's. Outlives the transport.
 };
 
 /// May be read from any thread.

@@ -1,5 +1,6 @@
 #include "api/handler.hpp"
 
+#include "api/http/body_admission.hpp"
 #include "api/http/content_coding.hpp"
 #include "api/http/origin.hpp"
 #include "api/http/router.hpp"
@@ -117,7 +118,7 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   if (problem)
     admission.refusal = problem_response(*problem, asked(head));
   else
-    admission.body_size_max = match->route->body_max;
+    admit_body(head, match->route->body_max, admission);
   return admission;
 }
 

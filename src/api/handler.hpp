@@ -36,6 +36,7 @@ class Handler final : public HttpHandler {
   void set_names(std::vector<std::string> names) { services_.names = std::move(names); }
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) { slow_ = slow; }
+  const Unsent& unsent() const { return unsent_; }
 
  private:
   Asked asked(const HttpHead& head);

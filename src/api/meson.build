@@ -13,6 +13,7 @@ api = declare_dependency(
     'admin/cluster_problem.cpp',
     'admin/cluster_request_json.cpp',
     'admin/cluster_routes.cpp',
+    'http/body_admission.cpp',
     'http/content_coding.cpp',
     'http/content_coding_stream.cpp',
     'admin/dashboard.cpp',

@@ -171,7 +171,9 @@ std::optional<std::string> text_of(const Setting& setting, const toml::node& val
       break;
   }
   const toml::array* const entries = value.as_array();
-  if (entries == nullptr || entries->empty()) return std::nullopt;
+  if (entries == nullptr || !std::all_of(entries->begin(), entries->end(),
+                                         [](const toml::node& entry) { return entry.is_string(); }))
+    return std::nullopt;
   std::string text;
   for (const toml::node& entry : *entries)
     text += (text.empty() ? "" : ",") + entry.value_or(std::string());

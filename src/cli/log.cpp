@@ -1,5 +1,6 @@
 #include "cli/log.hpp"
 
+#include "cli/async_output.hpp"
 #include "runtime/log_tail.hpp"
 
 #include <fmt/chrono.h>
@@ -7,9 +8,11 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
-#include <cstdio>
+#include <csignal>
 #include <memory>
 #include <mutex>
 
@@ -17,6 +20,8 @@ namespace ouro::cli {
 namespace {
 
 constexpr std::size_t events_max = 1000;
+constexpr std::size_t queued_lines_max = 2048;
+constexpr std::size_t message_bytes_max = 8192;
 
 /// An event is known by its message: what comes before the first field after it.
 std::string_view event_of(std::string_view line) {
@@ -47,56 +52,83 @@ std::string_view next_value(std::string_view& rest) {
   return value;
 }
 
-class Sink final : public spdlog::sinks::base_sink<std::mutex> {
- public:
-  std::atomic<bool> json{false};
+std::atomic<bool> log_as_json{false};
 
+std::string format_line(spdlog::log_clock::time_point at, std::string_view level,
+                        std::string_view pairs, std::uint64_t suppressed) {
+  const auto ms = std::chrono::floor<std::chrono::milliseconds>(at.time_since_epoch()).count();
+  const std::string time = fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z",
+                                       fmt::gmtime(spdlog::log_clock::to_time_t(at)), ms % 1000);
+  if (log_as_json.load()) {
+    const std::string more = suppressed > 0 ? fmt::format(",\"suppressed\":{}", suppressed) : "";
+    return fmt::format("{{\"time\":\"{}\",\"level\":\"{}\",{}{}}}\n", time, level,
+                       json_members(pairs), more);
+  }
+  const std::string more = suppressed > 0 ? fmt::format(" suppressed={}", suppressed) : "";
+  return fmt::format("time={} level={} {}{}\n", time, level, pairs, more);
+}
+
+std::string drop_notice(std::uint64_t count) {
+  return format_line(spdlog::log_clock::now(), "warning",
+                     fmt::format(R"(msg="log lines dropped" count={})", count), 0);
+}
+
+// Neither output is ever destroyed: that would wait for a stalled reader.
+AsyncOutput& standard_error() {
+  static auto* const output = new AsyncOutput(STDERR_FILENO, queued_lines_max, drop_notice);
+  return *output;
+}
+
+AsyncOutput& standard_output() {
+  constexpr std::size_t status_lines_max = 16;
+  static auto* const output = new AsyncOutput(STDOUT_FILENO, status_lines_max, nullptr);
+  return *output;
+}
+
+/// Runs on the caller's thread, so the lines in memory stay current while the output is stalled.
+class Sink final : public spdlog::sinks::base_sink<std::mutex> {
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    const std::string_view line(message.payload.data(), message.payload.size());
+    const std::string_view line(message.payload.data(),
+                                std::min(message.payload.size(), message_bytes_max));
     std::uint64_t left_out = 0;
     if (!limit_.admit(line, message.time, left_out)) return;
     const auto since = message.time.time_since_epoch();
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(since).count();
-    const auto ms = us / 1000 % 1000;
     const auto worst = static_cast<int>(LogLevel::error);
     const auto level_here = static_cast<LogLevel>(std::min(static_cast<int>(message.level), worst));
     process_log().add(static_cast<WallTime>(us), level_here, line);
-    const std::string time = fmt::format(
-        "{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(spdlog::log_clock::to_time_t(message.time)), ms);
     const auto level = spdlog::level::to_string_view(message.level);
-    const std::string_view word(level.data(), level.size());
-    if (json.load()) {
-      const std::string more = left_out > 0 ? fmt::format(",\"suppressed\":{}", left_out) : "";
-      fmt::print(stderr, "{{\"time\":\"{}\",\"level\":\"{}\",{}{}}}\n", time, word,
-                 json_members(line), more);
-    } else {
-      const std::string more = left_out > 0 ? fmt::format(" suppressed={}", left_out) : "";
-      fmt::print(stderr, "time={} level={} {}{}\n", time, word, line, more);
-    }
+    standard_error().write(format_line(message.time, {level.data(), level.size()}, line, left_out));
   }
-  void flush_() override { std::fflush(stderr); }
+  void flush_() override {}
 
   LogLimit limit_;
 };
 
-std::shared_ptr<Sink>& sink() {
-  static auto only = std::make_shared<Sink>();
-  return only;
-}
-
 }  // namespace
 
 void start_log(const std::string& level, const std::string& format) {
-  auto logger = std::make_shared<spdlog::logger>("ouro", sink());
-  logger->flush_on(spdlog::level::info);
-  spdlog::set_default_logger(std::move(logger));
+  static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>("ouro", std::make_shared<Sink>()));
   change_log(level, format);
 }
 
+void print_status(const std::string& line) { standard_output().write(line + "\n"); }
+
+void print_fatal(const std::string& what) { standard_error().write("error: " + what + "\n"); }
+
+void flush_log() {
+  constexpr std::chrono::seconds timeout{2};
+  standard_error().flush(timeout);
+  standard_output().flush(timeout);
+}
+
+std::uint64_t log_lines_dropped() { return standard_error().dropped(); }
+
 void change_log(const std::string& level, const std::string& format) {
   spdlog::default_logger()->set_level(spdlog::level::from_str(level == "warn" ? "warning" : level));
-  sink()->json = format == "json";
+  log_as_json = format == "json";
 }
 
 std::string json_members(std::string_view pairs) {

@@ -10,10 +10,22 @@
 
 namespace ouro::cli {
 
-/// Starts the process's log. `level` and `format` are values of the settings of that name.
+/// Starts the process's log, which never blocks its callers, and ignores SIGPIPE.
+/// `level` and `format` are values of the settings of that name.
 void start_log(const std::string& level, const std::string& format);
 /// The same for a log that runs.
 void change_log(const std::string& level, const std::string& format);
+
+// These need start_log() first.
+
+/// Writes a line to standard output, without blocking.
+void print_status(const std::string& line);
+/// Writes "error: `what`" to standard error, behind the log lines so far and without blocking.
+void print_fatal(const std::string& what);
+/// Waits for queued lines to be written, for at most two seconds per stream.
+void flush_log();
+/// Lines lost because the reader of standard error stalled or exited.
+std::uint64_t log_lines_dropped();
 
 /// A line of "key=value" pairs, values perhaps in quotes, as a JSON object's members without the
 /// braces. What is no pair is part of "msg".

@@ -4,7 +4,7 @@ cli = declare_dependency(
     'commands/engine_repair.cpp', 'commands/engine_report.cpp', 'commands/key_commands.cpp', 'process.cpp', 'report.cpp',
     'commands/recover_command.cpp', 'commands/recover_report.cpp',
     'commands/ring_commands.cpp', 'serve.cpp', 'serve_config.cpp', 'suggest.cpp', 'demo/supervisor.cpp', 'log.cpp', 'progress.cpp', 'settings.cpp', 'tar.cpp',
-    'otlp_json.cpp', 'reload.cpp', 'span_export.cpp',
+    'async_output.cpp', 'data_directory.cpp', 'otlp_json.cpp', 'process_budget.cpp', 'reload.cpp', 'span_export.cpp',
     'commands/bench.cpp', 'commands/buckets.cpp', 'commands/command_doc.cpp', 'commands/command_set.cpp', 'commands/completion.cpp',
     'commands/config.cpp', 'commands/copies.cpp', 'commands/doctor.cpp',
     'commands/edit.cpp', 'commands/inspection.cpp', 'commands/log_lines.cpp', 'commands/manual.cpp', 'commands/node_commands.cpp', 'commands/node_table.cpp',

@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <charconv>
 #include <utility>
 
 namespace ouro::cli {
@@ -67,6 +69,26 @@ std::string otlp_json(const std::vector<Span>& spans, std::string_view node) {
   document["resourceSpans"] = Json::array({std::move(part)});
   // Header fields may have bytes that are no text.
   return document.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+PartialSuccess parse_partial_success(std::string_view body) {
+  constexpr std::size_t body_max = 64 << 10, message_max = 200;
+  PartialSuccess result;
+  if (body.size() > body_max) return result;
+  const Json document = Json::parse(body, nullptr, false);
+  const auto partial = document.find("partialSuccess");
+  if (partial == document.end()) return result;
+  if (const auto count = partial->find("rejectedSpans"); count != partial->end()) {
+    // Protobuf's JSON mapping writes 64-bit integers as strings, and allows numbers.
+    if (count->is_number_unsigned()) result.rejected = count->get<std::uint64_t>();
+    if (const auto* const text = count->get_ptr<const std::string*>())
+      std::from_chars(text->data(), text->data() + text->size(), result.rejected);
+  }
+  if (const auto text = partial->find("errorMessage"); text != partial->end() && text->is_string())
+    result.message = text->get<std::string>().substr(0, message_max);
+  const auto unsafe = [](unsigned char c) { return c < ' ' || c > '~' || c == '"' || c == '\\'; };
+  std::ranges::replace_if(result.message, unsafe, ' ');
+  return result;
 }
 
 }  // namespace ouro::cli

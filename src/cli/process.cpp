@@ -1,5 +1,7 @@
 #include "cli/process.hpp"
 
+#include "net/disk/posix_file_system.hpp"
+
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -153,6 +155,14 @@ Result<std::string> read_standard_input(std::size_t size_max) {
       return Error{ErrorCode::invalid_argument,
                    "standard input has more than " + std::to_string(size_max) + " bytes"};
   }
+}
+
+Result<std::string> read_user_file(const std::string& path) {
+  std::error_code error;
+  if (!std::filesystem::is_symlink(path, error)) return net::PosixFileSystem().read_file(path);
+  const std::filesystem::path target = std::filesystem::canonical(path, error);
+  if (error) return Error{ErrorCode::not_found, "open " + path + ": " + error.message()};
+  return net::PosixFileSystem().read_file(target);
 }
 
 void pause_for(std::chrono::milliseconds time) { std::this_thread::sleep_for(time); }

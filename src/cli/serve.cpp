@@ -3,17 +3,18 @@
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
 #include "cli/cluster_log.hpp"
+#include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
 #include "cli/process.hpp"
+#include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
 #include "cli/report.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
-#include "net/disk/posix_file_system.hpp"
+#include "cli/watchdog.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
-#include "net/os/process_resources.hpp"
 #include "net/os/signals.hpp"
 #include "node/node.hpp"
 #include "runtime/coroutine.hpp"
@@ -28,7 +29,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -37,6 +37,8 @@ namespace {
 
 /// So long a load balancer may take to ask once more whether this node is ready.
 constexpr Duration notice_max = std::chrono::seconds(15);
+/// Beyond drain_seconds, for closing peers and background work.
+constexpr Duration closing_max = std::chrono::seconds(30);
 constexpr Duration look_again = std::chrono::milliseconds(5);
 constexpr Duration between_news = std::chrono::milliseconds(100);
 
@@ -62,7 +64,6 @@ node::NodeConfig node_config(const Config& config) {
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
-  made.resources = [directory = config.data_dir] { return net::process_resources(directory); };
   return made;
 }
 
@@ -71,9 +72,9 @@ node::NodeConfig node_config(const Config& config) {
 [[noreturn]] void leave(const Status& status) {
   if (!status) {
     spdlog::error("msg=\"node ends\" why=\"{}\"", to_string(status.error()));
-    say_error(status.error().message, "");
+    print_fatal(status.error().message);
   }
-  spdlog::default_logger()->flush();  // other threads may still log
+  flush_log();  // other threads may still log
   end_process(status ? done : failed);
 }
 
@@ -97,20 +98,20 @@ void tell_overruled(const cluster::Node& wish, const std::string& name, const cl
 }
 
 void print_now(const std::string& line) {
-  fmt::print("ouro {}: {}\n", api::version(), line);
-  std::fflush(stdout);
+  print_status(fmt::format("ouro {}: {}", api::version(), line));
 }
 
 /// A node in its world. All of it on loop 0.
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans)
+      SpanExport& spans, ProcessBudget& budget)
       : command_(command),
         config_(std::move(config)),
         world_(world),
         node_(node),
         spans_(spans),
+        budget_(budget),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -145,6 +146,10 @@ class Run {
   }
 
   bool drained() const { return drained_; }
+  /// After the loops have stopped: whether a request outlived the drain.
+  bool abandons_requests() const {
+    return std::ranges::any_of(servers_, &net::HttpServer::running_handlers);
+  }
 
  private:
   Task<void> reload_unasked() { static_cast<void>(co_await reload()); }
@@ -195,6 +200,7 @@ class Run {
     options.host = *config_.bind;
     options.port = config_.node().http_port;
     options.share_port = share_port;
+    budget_.configure(options);
     return options;
   }
 
@@ -229,11 +235,18 @@ class Run {
     while (opening_ && !up_) co_await sleep_until(clock, clock.now() + look_again);
     // Still serving, so that whoever deals out clients can look elsewhere first.
     co_await node_.retire();
-    co_await say_farewell();
+    co_await on_servers(&net::HttpServer::say_farewell);
     const Instant noticed = clock.now() + notice_max;
     while (!node_.is_retired() && clock.now() < noticed)
       co_await sleep_until(clock, clock.now() + look_again);
-    co_await stop_servers(clock.now() + std::chrono::seconds(config_.drain_seconds));
+    const Duration drain_time = std::chrono::seconds(config_.drain_seconds);
+    const Watchdog watchdog(drain_time + closing_max, [] {
+      leave(Error{ErrorCode::timeout,
+                  "shutdown did not finish in time; acknowledged writes are kept"});
+    });
+    co_await on_servers(&net::HttpServer::stop_accepting);
+    if (opening_) co_await node_.interrupt_requests();
+    co_await stop_servers(clock.now() + drain_time);
     co_await world_.close_peers();
     co_await node_.close();
     while (!quiet_) co_await sleep_until(clock, clock.now() + look_again);
@@ -241,15 +254,17 @@ class Run {
     world_.stop();
   }
 
-  static Task<void> say_farewell(net::HttpServer& server) {
-    server.say_farewell();
+  using ServerAction = void (net::HttpServer::*)();
+
+  static Task<void> on_server(net::HttpServer& server, ServerAction action) {
+    (server.*action)();
     co_return;
   }
 
-  Task<void> say_farewell() {
+  Task<void> on_servers(ServerAction action) {
     for (std::size_t i = 0; i < servers_.size(); ++i) {
-      Task<void> said = on_executor(world_.loop(i).executor(), say_farewell(*servers_[i]));
-      co_await std::move(said);
+      Task<void> applied = on_executor(world_.loop(i).executor(), on_server(*servers_[i], action));
+      co_await std::move(applied);
     }
   }
 
@@ -296,6 +311,7 @@ class Run {
   net::IoWorld& world_;
   node::Node& node_;
   SpanExport& spans_;
+  ProcessBudget& budget_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -306,8 +322,14 @@ class Run {
 };
 
 Status serve(const ServeCommand& command, const Config& config) {
+  ProcessBudget budget(config, net::read_cgroup_limits());
+  const Result<std::vector<std::string>> warnings = restrict_data_directory(config.data_dir);
+  if (!warnings) return warnings.error();
+  for (const std::string& warning : *warnings)
+    spdlog::warn("msg=\"the data directory is not private\" why={:?}", warning);
   net::IoWorldOptions options;
-  options.loops = config.loops.value_or(std::max(1u, std::thread::hardware_concurrency()));
+  options.loops = budget.loops();
+  options.peers.queued_bytes_max = budget.memory().peer_queue;
   options.peer_host = *config.bind;
   options.peer_port = config.node().peer_port;
   net::IoWorld world(options);
@@ -320,20 +342,24 @@ Status serve(const ServeCommand& command, const Config& config) {
   };
   node::NodeConfig told = node_config(config);
   told.spans = &spans;
+  told.resources = [&budget] { return budget.resources(); };
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
   if (!node) return node.error();
   (*node)->start();
+  bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans);
+    Run run(command, config, world, **node, spans, budget);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     run.begin();
     world.run();
     if (!run.drained()) leave({});
+    abandoned = run.abandons_requests();
   }
   node->reset();
   spdlog::info("msg=\"node ended\"");
+  if (abandoned) leave({});  // destroying their coroutines would touch the node
   return {};
 }
 
@@ -343,12 +369,13 @@ Result<Config> read_config(const ServeCommand& command) {
   const auto from_environment = [](const std::string& name) { return environment(name.c_str()); };
   std::optional<std::string> text;
   if (command.config) {
-    net::PosixFileSystem files;
-    Result<std::string> read = files.read_file(*command.config);
+    Result<std::string> read = read_user_file(*command.config);
     if (!read) return read.error();
     text = *std::move(read);
   }
-  return settle_config(command, text, from_environment);
+  Result<Config> config = settle_config(command, text, from_environment);
+  if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  return config;
 }
 
 int run_serve(const ServeCommand& command) {
@@ -360,9 +387,9 @@ int run_serve(const ServeCommand& command) {
   }
   start_log(config->log_level, config->log_format);
   const Status served = serve(command, *config);
-  if (served) return done;
-  say_error(served.error().message, "");
-  return failed;
+  if (!served) print_fatal(served.error().message);
+  flush_log();
+  return served ? done : failed;
 }
 
 }  // namespace ouro::cli

@@ -36,6 +36,16 @@ Status settle_addresses(Config& config) {
   return {};
 }
 
+Status check_ports(const Config& config) {
+  for (const cluster::Node& node :
+       config.founds() ? config.cluster.nodes : std::vector{config.alone})
+    if (node.http_port == node.peer_port)
+      return Error{ErrorCode::invalid_argument,
+                   "http_port and peer_port" + (node.name.empty() ? "" : " of " + node.name) +
+                       " are both " + std::to_string(node.http_port) + ": use two different ports"};
+  return {};
+}
+
 /// A cluster of one: its id and seed are drawn at the first start and kept with the data.
 void found_alone(Config& config) {
   cluster::Node node = config.alone;
@@ -63,6 +73,7 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                      "could read and change all data. Listen on 127.0.0.1, or add --insecure if "
                      "only people you trust can reach it"};
   if (!settled) return settled.error();
+  if (const Status ports = check_ports(*config); !ports) return ports.error();
   if (!config->founds() && config->join.empty()) found_alone(*config);
   return config;
 }

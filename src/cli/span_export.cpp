@@ -3,11 +3,12 @@
 #include "cli/config.hpp"
 #include "cli/otlp_json.hpp"
 #include "net/http/http_client.hpp"
+#include "runtime/time_text.hpp"
 
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <iterator>
+#include <charconv>
 #include <utility>
 
 namespace ouro::cli {
@@ -41,7 +42,21 @@ Result<Collector> parse_collector(const std::string& text) {
   return collector;
 }
 
-SpanExport::SpanExport() : thread_([this] { run(); }) {}
+std::chrono::seconds parse_retry_after(std::string_view field, WallTime now) {
+  constexpr std::uint64_t seconds_max = 600, second = 1'000'000;
+  std::uint64_t seconds = 0;
+  const char* const end = field.data() + field.size();
+  if (std::from_chars(field.data(), end, seconds).ptr != end) {
+    const WallTime date = parse_http_date(field).value_or(0);
+    seconds = date > now ? (date - now + second - 1) / second : 0;
+  }
+  return std::chrono::seconds(std::min(seconds, seconds_max));
+}
+
+SpanExport::SpanExport() : SpanExport(gathering) {}
+
+SpanExport::SpanExport(std::chrono::milliseconds interval)
+    : interval_(interval), thread_([this] { run(); }) {}
 
 SpanExport::~SpanExport() {
   {
@@ -69,39 +84,52 @@ void SpanExport::take(Span span) {
   const std::lock_guard lock(mutex_);
   if (waiting_.size() >= waiting_max) return dropped.add();
   waiting_.push_back(std::move(span));
-  if (waiting_.size() == 1) changed_.notify_one();
+  if (waiting_.size() == 1 || waiting_.size() == batch_max) changed_.notify_one();
+}
+
+void SpanExport::fill(std::vector<Span>& batch) {
+  for (; batch.size() < batch_max && !waiting_.empty(); waiting_.pop_front())
+    batch.push_back(std::move(waiting_.front()));
 }
 
 void SpanExport::run() {
   std::unique_lock lock(mutex_);
   std::vector<Span> batch;  // tried again until the collector has it
   std::chrono::milliseconds pause = pause_least;
-  for (;;) {
-    changed_.wait(lock, [&] { return ending_ || !waiting_.empty() || !batch.empty(); });
-    if (!ending_) changed_.wait_for(lock, gathering, [this] { return ending_; });
-    const std::size_t room = std::min(batch_max - batch.size(), waiting_.size());
-    const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(room);
-    std::move(waiting_.begin(), end, std::back_inserter(batch));
-    waiting_.erase(waiting_.begin(), end);
+  auto give_up = std::chrono::steady_clock::time_point::max();
+  while (std::chrono::steady_clock::now() < give_up) {
+    if (batch.empty()) {
+      changed_.wait(lock, [this] { return ending_ || !waiting_.empty(); });
+      changed_.wait_for(lock, interval_,
+                        [this] { return ending_ || waiting_.size() >= batch_max; });
+    }
+    fill(batch);
+    if (batch.empty()) break;
     const Collector collector = collector_;
     const std::string node = node_;
     const bool last = ending_;
+    if (last) give_up = std::min(give_up, std::chrono::steady_clock::now() + last_patience);
     lock.unlock();
-    const bool done = batch.empty() || send(batch, collector, node);
+    const std::optional<std::chrono::seconds> retry_after = send(batch, collector, node);
+    if (!retry_after) batch.clear();
     lock.lock();
-    if (done) batch.clear();
-    if (last) return dropped.add(batch.size() + waiting_.size());
-    if (!done) changed_.wait_for(lock, pause, [this] { return ending_; });
-    pause = done ? pause_least : std::min(2 * pause, pause_most);
+    if (retry_after)
+      changed_.wait_for(lock, std::max<std::chrono::milliseconds>(pause, *retry_after),
+                        [&] { return ending_ || collector_ != collector; });
+    // A collector that asked for a pause gets no last attempt.
+    if (retry_after && ending_ && (last || *retry_after > 0s)) break;
+    pause = retry_after ? std::min(2 * pause, pause_most) : pause_least;
   }
+  dropped.add(batch.size() + waiting_.size());
 }
 
-/// False if it is worth another try.
-bool SpanExport::send(const std::vector<Span>& batch, const Collector& collector,
-                      const std::string& node) {
+/// Returns the collector's Retry-After (zero if it sent none) if the batch is to be sent again.
+std::optional<std::chrono::seconds> SpanExport::send(const std::vector<Span>& batch,
+                                                     const Collector& collector,
+                                                     const std::string& node) {
   if (collector.host.empty()) {
     dropped.add(batch.size());
-    return true;
+    return std::nullopt;
   }
   net::HttpClientRequest request;
   request.method = "POST";
@@ -114,19 +142,30 @@ bool SpanExport::send(const std::vector<Span>& batch, const Collector& collector
     const std::lock_guard lock(mutex_);
     request.timeout = ending_ ? last_patience : patience;
   }
-  const Result<net::HttpClientResponse> answer = net::fetch(request);
+  const Result<net::HttpClientResponse> answer = client_.send(request);
   const unsigned status = answer ? answer->status : 0;
   if (status / 100 == 2) {
-    sent.add(batch.size());
-    return true;
+    const PartialSuccess partial = parse_partial_success(answer->body);
+    const std::uint64_t rejected = std::min<std::uint64_t>(partial.rejected, batch.size());
+    if (rejected > 0 || !partial.message.empty())
+      spdlog::warn(R"(msg="the trace collector reports a partial success" rejected={} why="{}")",
+                   rejected, partial.message);
+    dropped.add(rejected);
+    sent.add(batch.size() - rejected);
+    return std::nullopt;
   }
   spdlog::warn("msg=\"the collector of traces does not take them\" collector={}:{} why=\"{}\"",
                collector.host, collector.port,
                answer ? "status " + std::to_string(status) : answer.error().message);
   // Only these say that the same may be taken later.
   const bool later = !answer || status == 429 || status == 502 || status == 503 || status == 504;
-  if (!later) dropped.add(batch.size());
-  return !later;
+  if (!later) {
+    dropped.add(batch.size());
+    return std::nullopt;
+  }
+  if (!answer) return 0s;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return parse_retry_after(answer->field("Retry-After"), static_cast<WallTime>(now / 1us));
 }
 
 }  // namespace ouro::cli

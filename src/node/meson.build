@@ -4,6 +4,7 @@ node = declare_dependency(
     'control.cpp',
     'dispatcher.cpp',
     'join.cpp',
+    'memory_plan.cpp',
     'node.cpp',
     'recovery.cpp',
     'repaired_meta.cpp',

@@ -8,12 +8,14 @@
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
+#include "kv/flow/write_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
+#include "node/memory_plan.hpp"
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
@@ -104,6 +106,13 @@ class Node::Impl {
 
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
+
+  Task<void> interrupt_requests() {
+    for (const auto& shard : shards_) {
+      Task<void> interrupted = on_executor(shard->loop.executor(), shard->interrupt_requests());
+      co_await std::move(interrupted);
+    }
+  }
 
   Task<void> close() { return on_executor(world_.control().executor(), close_here()); }
 
@@ -253,7 +262,9 @@ class Node::Impl {
                              config_.http_names,
                              {},
                              config_.spans,
-                             config_.slow_request};
+                             config_.slow_request,
+                             &write_throttle_,
+                             memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -390,6 +401,8 @@ class Node::Impl {
   kv::LocalReader reader_;
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
+  const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
+  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;
@@ -426,6 +439,7 @@ Task<Status> Node::ready() { return impl_->ready(); }
 Task<void> Node::change(NodeConfig config) { return impl_->change(std::move(config)); }
 Task<void> Node::retire() { return impl_->retire(); }
 bool Node::is_retired() const { return impl_->is_retired(); }
+Task<void> Node::interrupt_requests() { return impl_->interrupt_requests(); }
 Task<void> Node::close() { return impl_->close(); }
 const cluster::Identity& Node::identity() const { return impl_->identity(); }
 const cluster::Metadata& Node::metadata() const { return impl_->metadata(); }

@@ -110,6 +110,10 @@ class Node {
   /// Whether a client that asks regularly was told so since; true at once where nobody asks.
   bool is_retired() const;
 
+  /// Ends long polls and waits for hint delivery with a response, now and from now on. To be called
+  /// when no new clients are accepted any more. After ready(), on any loop.
+  Task<void> interrupt_requests();
+
   /// Waits for all work under way, once clients and peers have been turned away. On any loop.
   Task<void> close();
 

@@ -83,7 +83,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
 std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<Shard>>& shards) {
   std::vector<kv::Homes::Home> all;
   for (const auto& shard : shards)
-    all.push_back({&shard->loop, &shard->home, &shard->repair.lag()});
+    all.push_back({&shard->loop, &shard->home, &shard->repair.lag(), shard->parts_.write_throttle});
   return all;
 }
 
@@ -121,9 +121,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   for (const auto& shard : shards)
     shelves.push_back({&shard->loop, &shard->hint_shelf, shard->hint_courier.get(),
                        std::bind_front(&kv::AntiEntropy::wait_for_level, &shard->repair)});
-  hints = std::make_unique<kv::HintDesk>(kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader,
-                                                             *hint_taker, parts_.metadata, loop,
-                                                             nursery, parts_.self.node});
+  hints = std::make_unique<kv::HintDesk>(
+      kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader, *hint_taker, parts_.metadata,
+                          loop, nursery, parts_.self.node, shutdown_.get_token()});
   const kv::Collaborators core{
       parts_.self.node, parts_.metadata, loop,     parts_.reader, *homes, nursery, statistics,
       hot_keys,         slow_requests,   governor, watch,         hedges, clocks};
@@ -180,9 +180,11 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       &tracer,
                                                       &http_counts,
                                                       trouble,
-                                                      store.get()});
+                                                      store.get(),
+                                                      shutdown_.get_token()},
+                                        parts_.unsent_bytes);
   http->set_slow(parts_.slow_request);
-  guard = std::make_unique<api::Guard>(*http, door, loop.clock());
+  guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());
 }
 
 /// What a node needs once.
@@ -295,6 +297,11 @@ Task<void> Shard::watch_queue() {
     co_await queue_timer_->wait_until(due);
     if (!closing_) door.turn(loop.clock().now(), loop.clock().now() - due);
   }
+}
+
+Task<void> Shard::interrupt_requests() {
+  shutdown_.request_stop();
+  co_return;
 }
 
 Task<void> Shard::close() {

@@ -44,6 +44,7 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <stop_token>
 #include <vector>
 
 namespace ouro::node {
@@ -75,6 +76,8 @@ class Shard {
     kv::ScrubSchedule scrub = {};
     SpanSink* spans = nullptr;
     Duration slow_request = {};
+    const kv::WriteThrottle* write_throttle = nullptr;
+    std::size_t unsent_bytes = api::Handler::unsent_max;
   };
   Shard(Loop& loop, std::size_t index, Parts parts);
 
@@ -98,6 +101,8 @@ class Shard {
   Task<void> serve_repaired();
   /// Answers peers and begins the background work. On the shard's loop.
   Task<void> start();
+  /// Ends the requests that may wait for long. On the shard's loop.
+  Task<void> interrupt_requests();
   /// Ends the background work and waits for what is under way. On the shard's loop, after the last
   /// client and peer were answered.
   Task<void> close();
@@ -162,6 +167,7 @@ class Shard {
   std::unique_ptr<Timer> beat_timer_;
   std::unique_ptr<Timer> settle_timer_;
   std::unique_ptr<Timer> queue_timer_;
+  std::stop_source shutdown_;
   bool closing_ = false;
 };
 

@@ -43,10 +43,11 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
   FileSystem& files = world.files();
   if (const Status made = files.create_directory(config.directory); !made) return made.error();
   // The directory's own name must last as long as what is acknowledged inside of it.
-  if (const Status synced = files.sync_directory(directory_of(config.directory)); !synced)
+  // A parent that this user may not read, or that does not support fsync, is the operator's.
+  if (const Status synced = files.sync_directory(directory_of(config.directory));
+      !synced && synced.error().code != ErrorCode::denied &&
+      synced.error().code != ErrorCode::invalid_argument)
     return synced.error();
-  if (const Status checked = files.check_private(config.directory); !checked)
-    return checked.error();
 
   Storage storage;
   storage.commit_lane = world.make_lane("commit");

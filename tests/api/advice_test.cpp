@@ -34,6 +34,19 @@ Advice said(const Situation& situation, const std::string& code) {
   return one == nullptr ? Advice() : *one;
 }
 
+TEST_CASE("a node that is short of descriptors or connections is named, with a remedy") {
+  Situation situation = healthy();
+  NodeSituation::Limits& limits = situation.nodes[1].limits;
+  limits = {.open_files = 600, .open_files_max = 1024, .open_files_reserved = 256};
+  CHECK(advise(situation).empty());
+  limits.open_files = 700;
+  CHECK(said(situation, "open_files_low").text.starts_with("n2 will soon reject"));
+  limits.rejects_for_files = limits.rejects_for_connections = true;
+  CHECK(said(situation, "open_files_low").text.starts_with("n2 has rejected"));
+  CHECK(said(situation, "open_files_low").fix == "prlimit --nofile=4096 --pid PID");
+  CHECK(said(situation, "connection_limit").text.starts_with("n2 "));
+}
+
 TEST_CASE("a healthy cluster needs no advice") {
   CHECK(advise(healthy()).empty());
   CHECK(judge(healthy(), {}).status == "healthy");

@@ -1,5 +1,6 @@
 suites += {'cli': [
   files(
+    'async_output_test.cpp',
     'cluster_report_test.cpp',
     'command_line_test.cpp',
     'config_test.cpp',
@@ -10,8 +11,10 @@ suites += {'cli': [
     'key_commands_test.cpp',
     'log_lines_test.cpp',
     'manual_test.cpp',
+    'process_budget_test.cpp',
     'recover_report_test.cpp',
     'reload_test.cpp',
     'settings_test.cpp',
+    'span_export_test.cpp',
     'traces_test.cpp',
   ), [cli, json]]}

@@ -257,19 +257,20 @@ class Refused(unittest.TestCase):
         self.serve()
         self.assertEqual(self.node.get("k").body, b"v")
 
-    def test_a_data_directory_that_others_can_read_is_refused(self):
-        (self.directory / "open").mkdir(mode=0o755)
-        os.chmod(self.directory / "open", 0o755)
-        text = self.refused("--data-dir", self.directory / "open", *self.flags)
-        self.assertIn(str(self.directory / "open"), text)
+    def test_a_data_directory_that_others_can_read_is_made_private(self):
+        (self.directory / "data").mkdir()
+        os.chmod(self.directory / "data", 0o755)
+        self.serve()
+        self.assertEqual(stat.S_IMODE((self.directory / "data").stat().st_mode), 0o700)
 
-    def test_a_data_file_that_others_can_read_is_refused(self):
+    def test_a_data_file_that_others_can_read_is_made_private(self):
         process = self.serve()
         process.kill()
         process.wait(10)
-        os.chmod(next(path for path in (self.directory / "data").rglob("*") if path.is_file()),
-                 0o644)
-        self.refused("--data-dir", self.directory / "data", *self.flags)
+        path = self.directory / "data" / "meta" / "LOCK"
+        os.chmod(path, 0o644)
+        self.serve()
+        self.assertEqual(stat.S_IMODE(path.stat().st_mode), 0o600)
 
     def test_two_nodes_on_one_directory_are_refused(self):
         self.serve()

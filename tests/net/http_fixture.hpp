@@ -98,6 +98,7 @@ class TestHandler final : public HttpHandler {
   Admission admit(const HttpHead& head) override {
     Admission admission;
     admission.body_size_max = head.target == "/small" ? 10 : big;
+    admission.timeout = head.target == "/hurried" ? 50ms : 60'000ms;
     if (head.target == "/denied") {
       admission.refusal.status = 403;
       admission.refusal.body = SharedBytes(std::string("denied"));

@@ -3,6 +3,7 @@ net_tests = files('control_loop_test.cpp', 'farewell_test.cpp', 'http_client_tes
 net_tests += files('io_world_test.cpp', 'peer_membership_test.cpp', 'peer_transport_test.cpp', 'peer_wire_test.cpp',
   'pending_calls_test.cpp', 'posix_file_system_test.cpp', 'process_resources_test.cpp', 'send_queue_test.cpp',
   'thread_lane_test.cpp')
+net_tests += files('host_resolver_test.cpp', 'http_admission_test.cpp', 'machine_limits_test.cpp')
 
 if net_tests.length() > 0
   suites += {'net': [net_tests, [net]]}

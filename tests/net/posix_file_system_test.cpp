@@ -4,8 +4,10 @@
 #include "tests/support/file_system_contract.hpp"
 #include "tests/support/temporary_directory.hpp"
 
+#include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -90,6 +92,24 @@ TEST_CASE("symbolic links are not followed") {
     CHECK(error.code == ErrorCode::denied);
   }
   CHECK(*files.read_file(directory / "target") == "x");
+}
+
+// Truncation makes the kernel return 0 within the file's known size, as Linux 5.9 and 5.10 do for
+// pages that are not cached.
+TEST_CASE("a non-blocking read that returns nothing is repeated blocking, not called corrupt") {
+  const TemporaryDirectory directory;
+  PosixFileSystem files;
+  write_file(files, directory / "file", "content");
+  const auto file = files.open(directory / "file");
+  REQUIRE(::truncate((directory / "file").c_str(), 0) == 0);
+  std::string into(7, ' ');
+  const iovec target{into.data(), into.size()};
+  const int descriptor = ::open((directory / "file").c_str(), O_RDONLY);
+  const bool has_nowait = ::preadv2(descriptor, &target, 1, 0, RWF_NOWAIT) == 0;
+  ::close(descriptor);
+  CHECK((*file)->read(0, into, ReadMode::cached).error().code ==
+        (has_nowait ? ErrorCode::would_block : ErrorCode::corruption));
+  CHECK((*file)->read(0, into, ReadMode::blocking).error().code == ErrorCode::corruption);
 }
 
 TEST_CASE("a directory is not a file") {

@@ -54,7 +54,9 @@ class Lines final : public HttpBodySource {
     co_return unsent_.count(std::move(piece));
   }
 
-  void stop(HttpStop) override { ended_ = true; }
+  /// At shutdown the list continues. If it outlasts the drain time the server aborts the response,
+  /// whereas ending here would pass a part of the list off as all of it.
+  void stop(HttpStop reason) override { ended_ = ended_ || reason == HttpStop::client_gone; }
 
  private:
   /// The client has a part of the list by now, and would lose more by its end than by waiting.

@@ -71,6 +71,7 @@ Task<HttpResponse> watch_bucket(Call call) {
       co_await with.watcher.watch(std::move(terms->watch));
   if (!feed) co_return problem_response(problem_of(feed.error()), call.asked);
   if (terms->long_poll) {
+    const std::stop_callback wake(with.shutdown, [&feed] { (*feed)->wake(); });
     const kv::Changes changes = co_await (*feed)->next(with.clock.now() + terms->timeout);
     co_return json_response(call.asked, changes_json(changes, (*feed)->cursor()));
   }

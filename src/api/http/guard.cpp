@@ -1,5 +1,7 @@
 #include "api/http/guard.hpp"
 
+#include "api/http/body_admission.hpp"
+#include "api/http/unsent.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <utility>
@@ -43,7 +45,31 @@ HttpResponse Guard::turn_away() {
 
 Task<HttpResponse> Guard::inside(HttpRequest& request) {
   const kv::Door::Visit visit(door_);
-  co_return co_await behind_.answer(request);
+  HttpResponse response = co_await behind_.answer(request);
+  if (!lacks_memory(request, response)) co_return response;
+  co_return co_await repeat_read(request, std::move(response));
+}
+
+bool Guard::lacks_memory(const HttpRequest& request, const HttpResponse& response) const {
+  return response.status == 503 && request.head.method == HttpMethod::get && unsent_ != nullptr &&
+         unsent_->full();
+}
+
+Task<HttpResponse> Guard::repeat_read(HttpRequest& request, HttpResponse rejection) {
+  constexpr Duration poll_interval = std::chrono::milliseconds(2);
+  const Duration timeout = request_timeout(request.head);
+  const Instant until = request.received + timeout - timeout / 5;
+  kv::Turns::Turn turn(repeats_, 1);
+  const bool admitted = co_await turn.comes(until);
+  while (admitted && clock_.now() < until) {
+    if (unsent_->full()) {
+      co_await sleep_until(clock_, clock_.now() + poll_interval);
+      continue;
+    }
+    HttpResponse response = co_await behind_.answer(request);
+    if (!lacks_memory(request, response)) co_return response;
+  }
+  co_return rejection;
 }
 
 }  // namespace ouro::api

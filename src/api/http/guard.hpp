@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kv/flow/door.hpp"
+#include "kv/flow/turns.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
 
@@ -10,6 +11,8 @@
 #include <string_view>
 
 namespace ouro::api {
+
+class Unsent;
 
 /// Stands before the handler of one event loop; borrows all it is given. Only requests for data are
 /// ever turned away, with 503 and Retry-After: an operator may be about to help.
@@ -24,8 +27,9 @@ class Guard final : public HttpHandler {
   /// As many bytes as every connection may have of all that bodies may hold together.
   static constexpr std::uint64_t large_body = std::uint64_t{64} << 10;
 
-  Guard(HttpHandler& behind, kv::Door& door, Clock& clock)
-      : behind_(behind), door_(door), clock_(clock) {}
+  /// With `unsent`, a read that found no memory for its response waits for some and is repeated.
+  Guard(HttpHandler& behind, kv::Door& door, Clock& clock, const Unsent* unsent = nullptr)
+      : behind_(behind), door_(door), clock_(clock), unsent_(unsent) {}
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
@@ -37,10 +41,14 @@ class Guard final : public HttpHandler {
   Task<HttpResponse> inside(HttpRequest& request);
   Task<HttpResponse> wait_outside(HttpRequest& request);
   HttpResponse turn_away();
+  bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;
+  Task<HttpResponse> repeat_read(HttpRequest& request, HttpResponse rejection);
 
   HttpHandler& behind_;
   kv::Door& door_;
   Clock& clock_;
+  const Unsent* unsent_;
+  kv::Turns repeats_{clock_, 2, 4096};  // two at a time, because each loads a large value
 };
 
 }  // namespace ouro::api

@@ -19,6 +19,7 @@
 #include "runtime/world.hpp"
 
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,8 @@ struct Services {
   /// Hears of every answer about data that is late or that a node is to blame for. Must not wait.
   std::function<void(const Trouble&)> trouble{};
   kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
+  /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
+  std::stop_token shutdown{};
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

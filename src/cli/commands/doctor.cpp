@@ -58,6 +58,7 @@ void look_at_limits(Findings& findings) {
   constexpr rlim_t files_wanted = 4096;
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return;
+  files.rlim_cur = files.rlim_max;  // a node raises its soft limit at start
   if (files.rlim_cur >= files_wanted)
     findings.push_back({Grade::fine, fmt::format("{} files may be open at once", files.rlim_cur)});
   else

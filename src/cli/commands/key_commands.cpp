@@ -6,7 +6,6 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "kv/request.hpp"
-#include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -35,8 +34,7 @@ client::Options options_of(const KeyCommand& command) {
 Result<std::string> read_value(const std::string& typed) {
   if (typed == "-") return read_standard_input(kv::value_size_max);
   if (!typed.starts_with('@')) return typed;
-  net::PosixFileSystem files;
-  return files.read_file(typed.substr(1));
+  return read_user_file(typed.substr(1));
 }
 
 Result<client::Answer> perform(const KeyCommand& command, client::Client& client) {

@@ -1,6 +1,7 @@
 #include "cli/commands/recover_command.hpp"
 
 #include "cli/commands/key_commands.hpp"
+#include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -44,6 +45,7 @@ struct Meta {
     if (!files.exists(directory + "/meta"))
       return Error{ErrorCode::not_found,
                    directory + " is no node's data directory: name what --data-dir names"};
+    if (const auto made = restrict_data_directory(directory); !made) return made.error();
     auto opened = node::open_meta(files, directory, 0, lane, lane);
     if (!opened) return opened.error();
     db = std::move(*opened);

@@ -5,7 +5,6 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
-#include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
 
@@ -29,7 +28,7 @@ struct ApiArguments {
 Result<std::string> body_of(const std::string& typed) {
   if (typed == "-") return read_standard_input(body_max);
   if (!typed.starts_with('@')) return typed;
-  return net::PosixFileSystem().read_file(typed.substr(1));
+  return read_user_file(typed.substr(1));
 }
 
 int call(const ApiArguments& arguments) {

@@ -40,6 +40,7 @@ class FeedSource {
 
   /// Nobody waits for activity any more.
   void close() { closing_ = true; }
+  bool is_closed() const { return closing_; }
 
  private:
   Task<void> look();

@@ -50,7 +50,9 @@ void Pulse::follow_all() {
 
 Task<void> Pulse::follow(NodeId node) {
   ActivityOrder order;
-  while (!listeners_.empty() && with_.metadata.view()->node(node) != nullptr) {
+  // A closed source responds without suspending, so asking it again would never yield the loop.
+  while (!source_.is_closed() && !listeners_.empty() &&
+         with_.metadata.view()->node(node) != nullptr) {
     const Result<Activity> told = co_await ask(node, order);
     if (!told) {
       co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_patience);

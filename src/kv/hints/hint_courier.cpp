@@ -318,7 +318,7 @@ HintTimes HintCourier::times() const {
   return {parts_.loop.clock().wall(), static_cast<WallTime>(age.count())};
 }
 
-Task<Status> HintCourier::sync(NodeId target, Instant deadline) {
+Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token stop) {
   Clock& clock = parts_.loop.clock();
   const std::uint64_t needed = rounds_[target].begun + 1;
   rounds_[target].next = Instant();
@@ -328,7 +328,7 @@ Task<Status> HintCourier::sync(NodeId target, Instant deadline) {
     if (parts_.shelf.counted() &&
         (tally == parts_.shelf.tallies().end() || tally->second.hints == 0))
       break;
-    if (clock.now() >= deadline || closing_) {
+    if (clock.now() >= deadline || closing_ || stop.stop_requested()) {
       const std::string& why = rounds_[target].last_error;
       const std::uint64_t hints = tally == parts_.shelf.tallies().end() ? 0 : tally->second.hints;
       co_return Error{ErrorCode::timeout,

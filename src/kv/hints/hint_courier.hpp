@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -45,7 +46,7 @@ class HintCourier {
   /// Of one target, whatever was said of all; or of all, whatever was said of single ones.
   void pause(std::optional<NodeId> target, bool paused);
   /// Completes once the target has all that this shelf had for it. Error timeout.
-  Task<Status> sync(NodeId target, Instant deadline);
+  Task<Status> sync(NodeId target, Instant deadline, std::stop_token stop = {});
   /// Of this shelf.
   HintReport report() const;
 

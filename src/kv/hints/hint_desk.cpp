@@ -39,9 +39,10 @@ Task<Status> pause_at(HintCourier& courier, std::optional<NodeId> target, bool p
   co_return Status();
 }
 
-Task<void> level_at(HintDesk::Shelf at, NodeId target, Instant until,
+Task<void> level_at(HintDesk::Shelf at, NodeId target, Instant until, std::stop_token stop,
                     std::shared_ptr<Inbox<Lacking>> told) {
-  Task<Lacking> waiting = on_executor(at.loop->executor(), at.wait_for_level(target, until));
+  Task<Lacking> waiting =
+      on_executor(at.loop->executor(), at.wait_for_level(target, until, std::move(stop)));
   const Lacking lacking = co_await std::move(waiting);
   told->send(lacking);
 }
@@ -129,9 +130,14 @@ Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
               status.error().message + ")";
   };
   if (!first) note(parts_.self, first);
+  const Error shutting_down{ErrorCode::closed, "this node is shutting down: ask another node"};
+  const std::stop_callback wake(parts_.shutdown, [&] {
+    answers->send({parts_.self, shutting_down});
+  });
   for (; asked > 0; --asked) {
     std::optional<Answer> answer = co_await answers->next(deadline);
     if (!answer) break;
+    if (answer->node == parts_.self) co_return shutting_down;
     if (answer->status) continue;
     note(answer->node, answer->status);
     if (first) first = std::move(answer->status);
@@ -168,14 +174,15 @@ Task<Status> HintDesk::bring_level(NodeId target, Instant deadline) {
   const Duration time = deadline - parts_.loop.clock().now();
   const Instant until = deadline - std::min(answer_time, time / 4);
   const Shelf& at = shelf(target);
-  Task<Status> syncing = on_executor(at.loop->executor(), at.courier->sync(target, until));
+  Task<Status> syncing =
+      on_executor(at.loop->executor(), at.courier->sync(target, until, parts_.shutdown));
   const Status delivered = co_await std::move(syncing);
   if (target == parts_.self) co_return delivered;
   Lacking all;
   // All loops at once: each takes a round of comparisons.
   const auto told = std::make_shared<Inbox<Lacking>>(parts_.loop.clock());
   for (const Shelf& part : parts_.shelves)
-    parts_.nursery.spawn(level_at(part, target, until, told));
+    parts_.nursery.spawn(level_at(part, target, until, parts_.shutdown, told));
   for (std::size_t left = parts_.shelves.size(); left > 0; --left) {
     const std::optional<Lacking> some = co_await told->next(deadline);
     if (!some) co_return Error{ErrorCode::timeout, "this node is too busy to tell"};

@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
@@ -27,7 +28,8 @@ class HintDesk final : public Hints {
     HintShelf* shelf;
     HintCourier* courier;
     /// Waits until anti-entropy finds that the peer lacks nothing, or the deadline. Call on `loop`.
-    std::function<Task<Lacking>(NodeId peer, Instant deadline)> wait_for_level;
+    std::function<Task<Lacking>(NodeId peer, Instant deadline, std::stop_token stop)>
+        wait_for_level;
   };
   struct Parts {
     /// `shelves[i]` has the targets with id % shelves.size() == i.
@@ -38,6 +40,7 @@ class HintDesk final : public Hints {
     Loop& loop;
     Nursery& nursery;
     NodeId self{};
+    std::stop_token shutdown{};  ///< Ends sync(), also on behalf of a peer. Requested on `loop`.
   };
   explicit HintDesk(Parts parts) : parts_(std::move(parts)) {}
 

@@ -35,6 +35,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <vector>
 
 namespace ouro::kv {
@@ -70,7 +71,7 @@ class AntiEntropy {
 
   /// Completes when `peer` durably has every write that this node has now, or at the deadline; then
   /// it tells what is in the way. Compares for it also while paused.
-  Task<Lacking> wait_for_level(NodeId peer, Instant deadline);
+  Task<Lacking> wait_for_level(NodeId peer, Instant deadline, std::stop_token stop = {});
 
   /// What is known here of a key besides its object and the hints for it.
   Task<Result<KeyNotes>> notes(NotesOrder order);

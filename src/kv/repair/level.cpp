@@ -13,7 +13,7 @@ constexpr Duration look_again = std::chrono::milliseconds(100);
 
 }  // namespace
 
-Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline) {
+Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::stop_token stop) {
   Clock& clock = parts_.loop.clock();
   const Instant since = clock.now();
   std::shared_ptr<const cluster::View> at;
@@ -24,7 +24,8 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline) {
     if (at != view_) had = clocks_shared_with(peer);
     at = view_;
     Lacking now = lacking(peer, had, since);
-    if (now == Lacking() || closing_ || clock.now() >= deadline) co_return now;
+    if (now == Lacking() || closing_ || stop.stop_requested() || clock.now() >= deadline)
+      co_return now;
     if (!now.away && shared_.contains(peer) && comparing_.insert(peer).second)
       nursery_.spawn(compare(peer, next_arcs(peer)));
     co_await sleep_until(clock, std::min(deadline, clock.now() + look_again));

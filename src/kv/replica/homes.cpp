@@ -1,8 +1,47 @@
 #include "kv/replica/homes.hpp"
+#include "kv/flow/write_throttle.hpp"
 
 #include <memory>
+#include <span>
 
 namespace ouro::kv {
+namespace {
+
+std::size_t written_bytes(const LocalWrite& write) {
+  return write.value && !write.elsewhere ? size_of(*write.value) : 0;
+}
+
+std::size_t written_bytes(const AddressedFrame& told) {
+  std::size_t bytes = 0;
+  for (const Sibling& sibling : told.frame.live) bytes += size_of(sibling);
+  return bytes;
+}
+
+/// What WriteThrottle needs to know of writes that are committed together.
+struct WriteDemand {
+  template <class Write>
+  explicit WriteDemand(std::span<const Write> writes) : deadline(writes.front().deadline) {
+    for (const Write& write : writes) bytes += written_bytes(write);
+  }
+
+  std::size_t bytes = 0;
+  Instant deadline;
+};
+
+template <class T>
+Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write) {
+  const ByteSemaphore::Permit permit =
+      co_await home.throttle->admit(home.loop->clock(), demand.bytes, demand.deadline);
+  co_return co_await std::move(write);
+}
+
+template <class T>
+Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
+  if (home.throttle == nullptr || demand.bytes <= WriteThrottle::small_write) return write;
+  return write_when_admitted(home, demand, std::move(write));
+}
+
+}  // namespace
 
 // What a home loop tells is heard on this one, before the result: both are posted here.
 template <class Told>
@@ -17,20 +56,25 @@ Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
   const ArcId arc = write.arc;
   if (write.announce && map_.loop_of(arc) != here_)
     write.announce = heard_here(std::move(write.announce));
-  return at_home(arc, home(arc).store->coordinate(std::move(write)));
+  const WriteDemand demand(std::span<const LocalWrite>(&write, 1));
+  return at_home(arc, throttled(home(arc), demand, home(arc).store->coordinate(std::move(write))));
 }
 
 Task<std::vector<Status>> Homes::coordinate_all(std::vector<LocalWrite> writes,
                                                 HomeStore::Announce announce) {
   const ArcId arc = writes.front().arc;
   if (map_.loop_of(arc) != here_) announce = heard_here(std::move(announce));
-  return at_home(arc, home(arc).store->coordinate_all(std::move(writes), std::move(announce)));
+  const WriteDemand demand{std::span<const LocalWrite>(writes)};
+  auto task = home(arc).store->coordinate_all(std::move(writes), std::move(announce));
+  return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
 Task<std::vector<Status>> Homes::apply_all(std::vector<AddressedFrame> frames,
                                            engine::Durability durability) {
   const ArcId arc = frames.front().arc;
-  return at_home(arc, home(arc).store->apply_all(std::move(frames), durability));
+  const WriteDemand demand{std::span<const AddressedFrame>(frames)};
+  auto task = home(arc).store->apply_all(std::move(frames), durability);
+  return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
 Task<Status> Homes::sync(std::vector<ArcId> arcs) {
@@ -40,7 +84,9 @@ Task<Status> Homes::sync(std::vector<ArcId> arcs) {
 
 Task<Status> Homes::apply(AddressedFrame told, engine::Durability durability) {
   const ArcId arc = told.arc;
-  return at_home(arc, home(arc).store->apply(std::move(told), durability));
+  const WriteDemand demand(std::span<const AddressedFrame>(&told, 1));
+  auto task = home(arc).store->apply(std::move(told), durability);
+  return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
 bool Homes::behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const {

@@ -15,6 +15,8 @@
 
 namespace ouro::kv {
 
+class WriteThrottle;
+
 /// As seen from one loop; for use on that loop only. Borrows loops and stores.
 class Homes {
  public:
@@ -22,6 +24,7 @@ class Homes {
     Loop* loop;
     HomeStore* store;
     const Lag* lag = nullptr;
+    const WriteThrottle* throttle = nullptr;  ///< Null: large writes do not wait.
   };
   /// `homes[i]` holds the arcs that `map` gives to loop i; `here` is the caller's own, or nowhere.
   static constexpr std::size_t nowhere = static_cast<std::size_t>(-1);

@@ -90,6 +90,19 @@ void write_process(Exposition& out, const Vitals& vitals) {
   out.sample(number(has.disk_total));
   out.gauge("ouro_memory_budget_bytes", "What the data engine may use.");
   out.sample(number(vitals.memory_budget));
+  out.gauge("ouro_memory_bound_bytes", "Bound on the resident memory of the process.");
+  out.sample(number(has.memory_bound));
+  out.gauge("ouro_http_body_bytes", "Memory reserved for large request bodies.");
+  out.sample(number(has.request_bodies));
+  out.gauge("ouro_http_bodies_waiting", "Requests whose body is waiting for memory.");
+  out.sample(number(has.request_bodies_waiting));
+  out.counter("ouro_http_connections_rejected", "Client connections rejected, by limit reached.");
+  out.sample(number(has.rejected_for_connections.total), {{"limit", "connections"}});
+  out.sample(number(has.rejected_for_files.total), {{"limit", "open_files"}});
+  out.gauge("ouro_reserved_fds", "File descriptors reserved for storage and peers.");
+  out.sample(number(has.open_files_reserved));
+  out.counter("ouro_log_lines_dropped", "Log lines lost because their reader stalled or exited.");
+  out.sample(number(has.log_lines_dropped));
 
   out.counter("process_cpu_seconds", "Time of processors that was used.");
   out.sample(has.cpu_seconds);

@@ -51,6 +51,7 @@ class Rules {
       storage(node);
       clock(node);
       load(node);
+      limits(node);
     }
     hints();
     versions();
@@ -123,6 +124,25 @@ class Rules {
                     node.name, std::chrono::duration<double>(off).count(),
                     ahead > 0ns ? "ahead" : "behind"),
         "timedatectl set-ntp true");
+  }
+
+  void limits(const NodeSituation& node) {
+    const NodeSituation::Limits& has = node.limits;
+    const std::uint64_t usable = has.open_files_max - has.open_files_reserved;
+    if (has.rejects_for_files || has.open_files > usable - usable / 10)
+      say(Severity::warning, "open_files_low",
+          fmt::format("{} {} client connections: it has {} of {} open files, and {} are reserved "
+                      "for storage and peers. Close idle clients or raise the limit "
+                      "(LimitNOFILE= in a systemd unit)",
+                      node.name, has.rejects_for_files ? "has rejected" : "will soon reject",
+                      has.open_files, has.open_files_max, has.open_files_reserved),
+          fmt::format("prlimit --nofile={} --pid PID", 4 * has.open_files_max));
+    if (has.rejects_for_connections)
+      say(Severity::warning, "connection_limit",
+          fmt::format("{} has rejected client connections because an event loop is at its "
+                      "connection limit: close idle clients, or restart it with more loops",
+                      node.name),
+          "ouro serve --loops N");
   }
 
   // While a change runs the shares are on their way to where they should be.

@@ -35,6 +35,14 @@ struct NodeSituation {
   std::string storage_problem{};          ///< Why its engine takes no writes.
   std::optional<Duration> clock_ahead{};  ///< Of this node's clock; negative: behind.
   double load = 1;                        ///< Its arcs, as a share of what its weight deserves.
+  struct Limits {
+    std::uint64_t open_files = 0;
+    std::uint64_t open_files_max = 0;
+    std::uint64_t open_files_reserved = 0;  ///< Of the maximum; clients may not use them.
+    bool rejects_for_files = false;         ///< Client connections, within the last minute.
+    bool rejects_for_connections = false;
+  };
+  Limits limits{};
 };
 
 struct Situation {

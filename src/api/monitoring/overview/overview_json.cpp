@@ -30,6 +30,17 @@ std::string text_at(const Json& object, const char* member) {
   return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
+NodeSituation::Limits limits_at(const Json& vitals) {
+  const auto count = [&vitals](std::string_view name) {
+    return static_cast<std::uint64_t>(number_at(vitals, "limits", name));
+  };
+  return {.open_files = count("open_files"),
+          .open_files_max = count("open_files_max"),
+          .open_files_reserved = count("open_files_reserved"),
+          .rejects_for_files = count("rejects_for_files") != 0,
+          .rejects_for_connections = count("rejects_for_connections") != 0};
+}
+
 std::string_view word(cluster::swim::State state) {
   return state == cluster::swim::State::alive     ? "alive"
          : state == cluster::swim::State::suspect ? "suspect"
@@ -133,6 +144,7 @@ class Overview {
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
     situation.clock_ahead = told->clock_ahead;
+    situation.limits = limits_at(vitals);
     if (const double total = number_at(vitals, "disk", "total"); total > 0)
       situation.disk_free = number_at(vitals, "disk", "free") / total;
     transferred_ += static_cast<std::uint64_t>(number_at(vitals, "transfers", "bytes"));

@@ -35,6 +35,14 @@ Json hints_entry(const Vitals& vitals) {
           {"targets", std::move(targets)}};
 }
 
+Json limits_entry(const Resources& has) {
+  return {{"open_files", has.open_files},
+          {"open_files_max", has.open_files_max},
+          {"open_files_reserved", has.open_files_reserved},
+          {"rejects_for_files", has.rejected_for_files.recent ? 1 : 0},
+          {"rejects_for_connections", has.rejected_for_connections.recent ? 1 : 0}};
+}
+
 bool is_wanted(const std::string& list, std::string_view name) {
   const std::string padded = "," + list + ",";
   return list.empty() || padded.find("," + std::string(name) + ",") != padded.npos;
@@ -71,6 +79,7 @@ std::string vitals_json(const Vitals& vitals) {
                           {"free", has.disk_free},
                           {"total", has.disk_total}}},
                         {"memory", {{"resident", has.resident}, {"budget", vitals.memory_budget}}},
+                        {"limits", limits_entry(has)},
                         {"hints", hints_entry(vitals)},
                         {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
                         {"storage_problem", vitals.storage_problem},

@@ -1,0 +1,48 @@
+#include "api/http/body_admission.hpp"
+
+#include "runtime/url.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <string_view>
+
+namespace ouro::api {
+
+Duration request_timeout(const HttpHead& head) {
+  constexpr unsigned milliseconds_max = 60'000;
+  const Duration fallback = HttpHandler::Admission().timeout;
+  const Result<Target> target = parse_target(head.target);
+  if (!target) return fallback;
+  for (const auto& [name, value] : target->query) {
+    if (name != "timeout") continue;
+    unsigned milliseconds = 0;
+    const char* const end = value.data() + value.size();
+    if (std::from_chars(value.data(), end, milliseconds).ptr == end && milliseconds >= 1 &&
+        milliseconds <= milliseconds_max)
+      return std::chrono::milliseconds(milliseconds);
+  }
+  return fallback;
+}
+
+void admit_body(const HttpHead& head, std::uint64_t body_max, HttpHandler::Admission& admission) {
+  constexpr std::uint64_t gzip_ratio_max = 1100;
+  admission.body_size_max = body_max;
+  if (!head.chunked && head.content_length == 0) return;
+  if (head.field("Content-Encoding").data() != nullptr)
+    admission.body_expansion =
+        head.chunked ? body_max : std::min(body_max, head.content_length * gzip_ratio_max);
+  if (head.chunked || head.content_length + admission.body_expansion > HttpHandler::small_body)
+    admission.timeout = request_timeout(head);
+}
+
+bool is_monitoring_request(const HttpHead& head) {
+  constexpr std::array<std::string_view, 5> paths{"/livez", "/readyz", "/startupz", "/metrics",
+                                                  "/v1/overview"};
+  const std::string_view path = head.target.substr(0, head.target.find('?'));
+  return (head.method == HttpMethod::get || head.method == HttpMethod::head) &&
+         std::ranges::find(paths, path) != paths.end();
+}
+
+}  // namespace ouro::api

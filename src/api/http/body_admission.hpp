@@ -1,0 +1,22 @@
+// What the HTTP server needs to know about a request before it reads the body.
+#pragma once
+
+#include "runtime/http.hpp"
+
+#include <cstdint>
+
+namespace ouro::api {
+
+/// The request's `timeout` parameter, or the default if it is absent or invalid. An invalid value
+/// is reported by the route.
+Duration request_timeout(const HttpHead& head);
+
+/// Sets the body limit of `admission`, and for a body that may have to wait for memory also its
+/// timeout and the memory that decompression may take.
+void admit_body(const HttpHead& head, std::uint64_t body_max, HttpHandler::Admission& admission);
+
+/// True for the health probes, /metrics and /v1/overview, which are served even when the node is at
+/// its connection limit.
+bool is_monitoring_request(const HttpHead& head);
+
+}  // namespace ouro::api

@@ -1,0 +1,84 @@
+#include "cli/process_budget.hpp"
+
+#include "api/http/body_admission.hpp"
+#include "cli/log.hpp"
+#include "net/os/file_limit.hpp"
+#include "net/os/process_resources.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+namespace ouro::cli {
+namespace {
+
+/// How long `ouro doctor` keeps reporting a rejected connection.
+constexpr std::chrono::seconds rejection_reported{60};
+
+}  // namespace
+
+std::size_t loop_count(const Config& config, const net::CgroupLimits& limits) {
+  constexpr std::size_t loops_max = 256;
+  return config.loops.value_or(std::min(net::usable_cpus(limits), loops_max));
+}
+
+void fit_default_memory(Config& config, const net::CgroupLimits& limits) {
+  if (!limits.memory_bytes || config.origins.contains("memory_mib")) return;
+  config.memory_mib =
+      node::engine_mib_within(*limits.memory_bytes, loop_count(config, limits), config.memory_mib);
+}
+
+ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limits)
+    : data_directory_(config.data_dir),
+      loops_(loop_count(config, limits)),
+      memory_(node::plan_memory(config.memory_mib << 20, loops_)),
+      bodies_(memory_.request_bodies) {
+  const std::uint64_t files = net::raise_open_files_limit();
+  spdlog::info(
+      R"(msg="process limits" loops={} memory_mib={} memory_bound_mib={} open_files_max={} )"
+      "open_files_reserved={}",
+      loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files));
+  if (limits.memory_bytes && memory_.process > *limits.memory_bytes)
+    spdlog::warn(
+        R"(msg="under load the node may exceed its cgroup memory limit" memory_bound_mib={} )"
+        R"(limit_mib={} fix="lower memory_mib or loops, or raise the limit")",
+        memory_.process >> 20, *limits.memory_bytes >> 20);
+}
+
+void ProcessBudget::configure(net::HttpServerOptions& options) {
+  options.body_budget = bodies_;
+  options.is_monitoring = api::is_monitoring_request;
+  options.rejected = [this](net::ConnectionLimit limit) { on_rejected(limit); };
+}
+
+void ProcessBudget::on_rejected(net::ConnectionLimit limit) {
+  const bool files = limit == net::ConnectionLimit::open_files;
+  Rejections& rejections = files ? for_files_ : for_connections_;
+  rejections.count.add();
+  rejections.reported_until = std::chrono::steady_clock::now() + rejection_reported;
+  if (files)
+    spdlog::warn(
+        R"(msg="client connection rejected: the remaining open files are reserved for storage )"
+        R"(and peers" open_files_max={} fix="raise the hard limit (LimitNOFILE=, ulimit -Hn) or )"
+        R"(close idle clients")",
+        net::open_files_limit());
+  else
+    spdlog::warn(R"(msg="client connection rejected: the event loop is at its connection limit" )"
+                 R"(fix="close idle clients, or raise the setting loops")");
+}
+
+Resources ProcessBudget::resources() const {
+  Resources found = net::process_resources(data_directory_);
+  const auto now = std::chrono::steady_clock::now();
+  found.open_files_reserved = net::reserved_descriptors(found.open_files_max);
+  found.rejected_for_files = {for_files_.count.value(), now < for_files_.reported_until.load()};
+  found.rejected_for_connections = {for_connections_.count.value(),
+                                    now < for_connections_.reported_until.load()};
+  found.memory_bound = memory_.process;
+  found.request_bodies = bodies_.used();
+  found.request_bodies_waiting = bodies_.waiting();
+  found.log_lines_dropped = log_lines_dropped();
+  return found;
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,54 @@
+// The limits on memory, CPUs and descriptors that a node's process runs within.
+#pragma once
+
+#include "base/byte_semaphore.hpp"
+#include "base/counters.hpp"
+#include "cli/config.hpp"
+#include "net/http/http_server.hpp"
+#include "net/os/machine_limits.hpp"
+#include "node/memory_plan.hpp"
+#include "runtime/resources.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <string>
+
+namespace ouro::cli {
+
+/// The setting `loops`, or one per usable CPU.
+std::size_t loop_count(const Config& config, const net::CgroupLimits& limits);
+
+/// Lowers memory_mib to fit the cgroup's memory limit, unless it was set explicitly.
+void fit_default_memory(Config& config, const net::CgroupLimits& limits);
+
+/// Applies the limits to the HTTP servers and reports how much of them is used. One per process; it
+/// outlives the servers and the node. Thread-safe.
+class ProcessBudget {
+ public:
+  /// Raises the soft limit on open files, and logs the limits.
+  ProcessBudget(const Config& config, const net::CgroupLimits& limits);
+
+  std::size_t loops() const { return loops_; }
+  const node::MemoryPlan& memory() const { return memory_; }
+
+  void configure(net::HttpServerOptions& options);
+  Resources resources() const;
+
+ private:
+  void on_rejected(net::ConnectionLimit limit);
+
+  struct Rejections {
+    Counter count;
+    std::atomic<std::chrono::steady_clock::time_point> reported_until{};
+  };
+
+  const std::string data_directory_;
+  const std::size_t loops_;
+  const node::MemoryPlan memory_;
+  const ByteSemaphore bodies_;
+  Rejections for_files_;
+  Rejections for_connections_;
+};
+
+}  // namespace ouro::cli

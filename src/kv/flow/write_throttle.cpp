@@ -1,0 +1,51 @@
+#include "kv/flow/write_throttle.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+
+namespace ouro::kv {
+namespace {
+
+constexpr Duration throttle_wait_max = std::chrono::seconds(10);
+constexpr Duration pressure_poll_interval = std::chrono::milliseconds(5);
+constexpr unsigned pressure_high = 750;
+constexpr unsigned pressure_rejecting = 1000;
+
+}  // namespace
+
+// Only a backlog clears by waiting. A full disk or a failed flush is reported at once.
+bool WriteThrottle::is_behind(unsigned permille) const {
+  const engine::Pressure pressure = pressure_();
+  return pressure.permille >= permille &&
+         (pressure.reason == "memtables" || pressure.reason == "level 0");
+}
+
+Task<ByteSemaphore::Permit> WriteThrottle::admit(Clock& clock, std::size_t bytes,
+                                                 Instant deadline) const {
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  const Instant start = clock.now();
+  const Instant until = std::min(deadline, start + throttle_wait_max);
+  const std::shared_ptr<Timer> timer = clock.make_timer();
+  auto wake = [weak = std::weak_ptr(timer), executor] {
+    asio::post(executor, [weak] {
+      if (const std::shared_ptr<Timer> waiting = weak.lock()) waiting->wake();
+    });
+  };
+  ByteSemaphore::Permit permit = committing_.acquire(bytes, std::move(wake));
+  while (!permit.granted() && clock.now() < until) co_await timer->wait_until(until);
+
+  // For the first half of the time, large writes leave the last quarter of the backlog to small
+  // ones, which are not throttled and would be rejected.
+  const Instant halfway = start + (until - start) / 2;
+  while (clock.now() < until &&
+         is_behind(clock.now() < halfway ? pressure_high : pressure_rejecting))
+    co_await timer->wait_until(std::min(until, clock.now() + pressure_poll_interval));
+  co_return permit;
+}
+
+}  // namespace ouro::kv

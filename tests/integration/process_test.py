@@ -1,0 +1,269 @@
+#!/usr/bin/env python3
+"""A node's process under ordinary operating conditions: limits, pipes, volumes and shutdown."""
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import resource
+import shutil
+import signal
+import socket
+import stat
+import subprocess
+import tempfile
+import unittest
+
+import cluster
+from cluster import wait_until
+
+MIB = 1 << 20
+WAIT = 60
+NOBODY = 65534
+
+
+class ProcessTest(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(tempfile.mkdtemp(prefix="ouro-test-"))
+        self.addCleanup(shutil.rmtree, self.top, ignore_errors=True)
+
+    def server(self, name="a", loops=1):
+        server = cluster.Process(name, self.top / name)
+        server.arguments[-2:] = ["--loops", str(loops)] if loops else []
+        self.addCleanup(server.stop, signal.SIGKILL)
+        return server
+
+    def launch(self, server, *flags, binary=cluster.OURO, **popen):
+        """Like Process.start, with arguments for Popen."""
+        with open(server.log, "ab") as log:
+            server.process = subprocess.Popen([binary, *server.arguments, *flags],
+                                              **{"stdout": log, "stderr": log, **popen})
+        wait_until(lambda: server.process.poll() is not None or server.is_ready(), WAIT, "ready")
+        self.assertIsNone(server.process.poll(), server.text())
+
+    def connect(self, server):
+        wire = http.client.HTTPConnection(server.node.host, server.node.port, timeout=WAIT)
+        self.addCleanup(wire.close)
+        return wire
+
+    def metric(self, server, series):
+        """Read on a new connection; -1 if that fails."""
+        with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(self.connect(server)) as wire:
+            wire.request("GET", "/metrics")
+            for line in wire.getresponse().read().decode().splitlines():
+                if line.startswith(series + " "):
+                    return float(line.split()[-1])
+        return -1
+
+    def wait_for_log(self, server, text):
+        wait_until(lambda: text in server.log.read_text(), WAIT, f"the log has {text!r}")
+
+
+class OpenFiles(ProcessTest):
+    def test_the_soft_limit_is_raised(self):
+        server = self.server()
+        self.launch(server, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (128, 512)))
+        self.assertEqual(resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE), (512, 512))
+
+    def test_idle_clients_leave_descriptors_for_storage_and_the_cause_is_reported(self):
+        server = self.server()
+        self.launch(server, "--memtable-mib", "1",
+                    preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+        address = (server.node.host, server.node.port)
+
+        def doctor_names_it():
+            return b"open files" in cluster.run_ouro("doctor", "--node", "%s:%d" % address).stdout
+
+        with contextlib.ExitStack() as crowd:
+            for _ in range(300):
+                crowd.enter_context(socket.create_connection(address))
+            self.wait_for_log(server, "open files are reserved")
+            for number in range(6):  # each needs a new log segment and a new table
+                self.assertEqual(server.node.put(f"k{number}", os.urandom(MIB)).status, 201)
+            series = 'ouro_http_connections_rejected_total{limit="open_files"}'
+            wait_until(lambda: self.metric(server, series) > 0, WAIT, "the metric counts them")
+            wait_until(doctor_names_it, WAIT, "doctor names the cause")
+        server.node.disconnect()
+        wait_until(lambda: 0 < self.metric(server, "process_open_fds") < 100, WAIT, "the clients are gone")
+        self.assertEqual(server.node.put("after", b"v").status, 201)
+
+
+class Memory(ProcessTest):
+    def test_large_values_wait_their_turn_within_the_memory_bound(self):
+        server = self.server(loops=2)
+        server.start("--memory-mib", "64")
+        value = os.urandom(8 * MIB)
+
+        def ask(method, number):
+            with contextlib.closing(self.connect(server)) as wire:
+                wire.request(method, f"/v1/kv/b/k{number}?timeout=60000", value if method == "PUT" else None)
+                response = wire.getresponse()
+                body = response.read()
+                return response.status, body == value or body[:300]
+
+        with concurrent.futures.ThreadPoolExecutor(40) as clients:
+            self.assertEqual(set(clients.map(ask, ["PUT"] * 40, range(40))), {(201, b"")})
+            self.assertEqual(set(clients.map(ask, ["GET"] * 40, range(40))), {(200, True)})
+        proc = pathlib.Path(f"/proc/{server.process.pid}")
+        if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
+            peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+            self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes"))
+
+    def test_the_default_number_of_loops_follows_cpu_affinity(self):
+        server = self.server(loops=None)
+        self.launch(server, preexec_fn=lambda: os.sched_setaffinity(0, [min(os.sched_getaffinity(0))]))
+        self.wait_for_log(server, " loops=1 ")
+
+
+class LogReader(ProcessTest):
+    def test_a_node_outlives_the_reader_of_its_log(self):
+        server = self.server()
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.launch(server, stdout=writer, stderr=writer)
+        os.close(writer)
+        self.assertEqual(server.node.put("k", b"v").status, 201)
+        wait_until(lambda: self.metric(server, "ouro_log_lines_dropped_total") > 0, WAIT, "drops are counted")
+        self.assertEqual(server.stop(), 0)
+
+    def test_a_node_serves_and_stops_while_the_reader_of_its_log_stalls(self):
+        server = self.server()
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        os.set_blocking(writer, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(writer, b"x" * 4096)
+        os.set_blocking(writer, True)
+        self.launch(server, stdout=writer, stderr=writer)
+        os.close(writer)
+        self.assertEqual(server.node.put("k", b"v").status, 201)
+        self.assertIn(b"process limits", server.node.ask("GET", "/v1/log").body)
+        self.assertEqual(server.stop(), 0)
+
+
+class Volumes(ProcessTest):
+    def open_paths(self, top):
+        return [path for path in (top, *top.rglob("*")) if path.lstat().st_mode & 0o077]
+
+    def test_group_and_other_permissions_are_removed_at_every_start(self):
+        server = self.server()
+        server.directory.mkdir()
+        server.directory.chmod(0o755)
+        self.launch(server)
+        server.node.put("k", b"kept")
+        self.assertEqual(server.stop(), 0)
+        for path in (server.directory, *server.directory.rglob("*")):
+            path.chmod(0o2770 if path.is_dir() else 0o660)
+        self.launch(server)
+        self.assertEqual(server.node.get("k").body, b"kept")
+        self.assertEqual(server.stop(), 0)
+        self.assertEqual(self.open_paths(server.directory), [])
+
+    def test_a_directory_with_other_files_is_left_unchanged(self):
+        server = self.server()
+        server.directory.mkdir()
+        notes = server.directory / "notes.txt"
+        notes.write_text("not the node's")
+        server.directory.chmod(0o755)
+        notes.chmod(0o644)
+        self.launch(server)
+        self.wait_for_log(server, "it also holds notes.txt")
+        self.assertEqual(server.stop(), 0)
+        self.assertEqual(self.open_paths(server.directory), [server.directory, notes])
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root to run the node as another user")
+    def test_an_unprivileged_node_starts_on_a_volume_that_belongs_to_root(self):
+        server = self.server()
+        binary = shutil.copy(cluster.OURO, self.top / "ouro")
+        os.chmod(binary, 0o755)
+        self.top.chmod(0o711)
+        (server.directory / "lost+found").mkdir(mode=0o700, parents=True)
+        os.chown(server.directory, 0, NOBODY)
+        server.directory.chmod(0o2770)
+        self.launch(server, binary=binary, user=NOBODY, group=NOBODY, extra_groups=[], cwd="/")
+        self.assertEqual(server.node.put("k", b"v").status, 201)
+        self.wait_for_log(server, "it belongs to user 0")
+        self.assertEqual(stat.S_IMODE((server.directory / "data").stat().st_mode), 0o700)
+
+    def test_files_named_on_the_command_line_may_be_symbolic_links(self):
+        server = self.server()
+        (self.top / "real.toml").write_text("slow_request_ms = 1234\nhttp_names = []\n")
+        link = self.top / "link.toml"
+        link.symlink_to("real.toml")
+        self.launch(server, "--config", str(link))
+        self.assertIn(b"1234", server.node.ask("GET", "/v1/config").body)
+        put = cluster.run_ouro("put", "test", "k", f"@{link}", "--node", f"127.0.0.1:{server.node.port}")
+        self.assertEqual(put.returncode, 0, put.stderr)
+
+
+class Shutdown(ProcessTest):
+    def begin(self, server, method, target, body=None, **headers):
+        """Sends a request on a connection that the node has already accepted."""
+        wire = self.connect(server)
+        wire.request("GET", "/livez")
+        wire.getresponse().read()
+        wire.request(method, target, body, headers)
+        return wire
+
+    def stop_cleanly(self, server):
+        server.node.disconnect()
+        server.process.send_signal(signal.SIGTERM)
+        self.assertEqual(server.process.wait(WAIT), 0, server.text())
+        self.assertIn("node ended", server.text())
+
+    def test_watches_and_event_streams_end_without_using_the_drain_time(self):
+        server = self.server(loops=2)
+        server.start("--drain-seconds", "3600")
+        self.assertLess(server.node.ask("PUT", "/v1/buckets/w", '{"watch":true}').status, 300)
+        polls = [self.begin(server, "GET", "/v1/watch/w?feed=longpoll&timeout=600000") for _ in range(4)]
+        watch = self.begin(server, "GET", "/v1/watch/w").getresponse()
+        events = self.begin(server, "GET", "/v1/events").getresponse()
+        self.stop_cleanly(server)
+        for poll in polls:
+            self.assertIn("cursor", json.loads(poll.getresponse().read()))
+        self.assertIn(b"event: cursor", watch.read())
+        self.assertIn(b"event: bye", events.read())
+
+    def start_list(self, drain_seconds):
+        """A streamed list that is larger than the socket buffers, and that the client does not read."""
+        server = self.server()
+        server.start("--drain-seconds", str(drain_seconds))
+        for number in range(32):
+            self.assertEqual(server.node.put(f"k{number}", b"v" * MIB, query="?timeout=60000").status, 201)
+        wire = self.begin(server, "GET", "/v1/kv/test?values=1&timeout=60000", Accept="application/x-ndjson")
+        response = wire.getresponse()
+        self.assertEqual(response.status, 200)
+        return server, response
+
+    def test_a_list_in_progress_is_completed_within_the_drain_time(self):
+        server, response = self.start_list(3600)
+        server.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: self.metric(server, "process_open_fds") < 0, WAIT, "the listener closes")
+        self.assertEqual(len(response.read().splitlines()), 32)
+        self.assertEqual(server.process.wait(WAIT), 0)
+
+    def test_a_list_and_an_upload_that_outlast_the_drain_time_do_not_end_cleanly(self):
+        server, response = self.start_list(0)
+        upload = self.begin(server, "PUT", "/v1/kv/test/half", b"x" * 100, **{"Content-Length": str(MIB)})
+        self.stop_cleanly(server)
+        self.assertRaises((http.client.IncompleteRead, ConnectionError), response.read)
+        self.assertRaises(ConnectionError, upload.getresponse)
+
+    def test_a_wait_for_hint_delivery_holds_up_neither_its_node_nor_a_peer(self):
+        servers = [self.server(name) for name in "abc"]
+        servers[0].start("--drain-seconds", "3600")
+        for server in servers[1:]:
+            server.start("--join", servers[0].peer, "--drain-seconds", "3600")
+        cluster.commit_staged(servers[0].node)
+        servers[2].stop(signal.SIGKILL)
+        sync = self.begin(servers[0], "POST", "/v1/hints/sync", '{"target":"c","timeout_ms":3600000}')
+        self.assertEqual(servers[0].node.put("k", b"v", query="?timeout=60000").status, 201)
+        self.stop_cleanly(servers[1])
+        self.stop_cleanly(servers[0])
+        self.assertTrue(json.loads(sync.getresponse().read())["retryable"])
+
+
+if __name__ == "__main__":
+    cluster.main()

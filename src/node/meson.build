@@ -12,5 +12,8 @@ node = declare_dependency(
     'scrub.cpp',
     'shard.cpp',
     'storage.cpp',
+    'clock_log.cpp',
+    'clock_monitor.cpp',
+    'self_check.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -13,6 +13,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/memory_plan.hpp"
@@ -157,6 +158,7 @@ class Node::Impl {
         Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
+    administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
     const Result<unsigned> stored = co_await cut_arcs();
@@ -228,7 +230,7 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(config.transfer_bytes_per_second);
+    administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request};
@@ -242,6 +244,7 @@ class Node::Impl {
   }
 
   Status build_shards(kv::HomeMap map) {
+    time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -256,6 +259,7 @@ class Node::Impl {
                              readiness_,
                              config_.transfer_bytes_per_second,
                              *storage_.horizon,
+                             *time_,
                              hint_arrivals_,
                              config_.hints,
                              repair_limits(),
@@ -266,7 +270,7 @@ class Node::Impl {
                              &write_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
-      shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
+      shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
       const Status loaded = shard->home.load();
       if (loaded) continue;
@@ -407,6 +411,7 @@ class Node::Impl {
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
+  std::optional<ClockMonitor> time_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop

@@ -42,6 +42,14 @@ struct NodeSituation {
   double load = 1;                        ///< Its arcs, as a share of what its weight deserves.
   bool lost = false;                      ///< Declared lost, and not removed yet.
   std::vector<NodeFault> faults{};        ///< As the node reports them.
+  struct Limits {
+    std::uint64_t open_files = 0;
+    std::uint64_t open_files_max = 0;
+    std::uint64_t open_files_reserved = 0;  ///< Of the maximum; clients may not use them.
+    bool rejects_for_files = false;         ///< Client connections, within the last minute.
+    bool rejects_for_connections = false;
+  };
+  Limits limits{};
 };
 
 struct Situation {

@@ -51,6 +51,32 @@ TEST_CASE("writes that go together have dots of their own, over one clock", "[to
   CHECK(t.a().clock().dot_count() == keys.size() + 1);
 }
 
+TEST_CASE("writes that the engine refuses as busy leave no gap in the arc's clock", "[together]") {
+  const bool together = GENERATE(false, true);
+  Transfer t;
+  const std::string value(256 << 10, 'v');
+  std::vector<std::shared_ptr<const std::optional<Result<Coordinated>>>> single;
+  std::vector<std::shared_ptr<const std::optional<std::vector<Status>>>> batches;
+  for (unsigned key = 0; key < 200; key += 2) {
+    std::vector<LocalWrite> two;
+    for (const unsigned each : {key, key + 1}) two.push_back(t.a().write_of(each, value));
+    if (together)
+      batches.push_back(t.a().begin(t.a().home().coordinate_all(std::move(two), [](Results) {})));
+    else
+      single.push_back(t.a().begin(t.a().home().coordinate(std::move(two[0]))));
+    t.scheduler.run_for(std::chrono::microseconds(20));
+  }
+  t.scheduler.run_for(std::chrono::seconds(10));
+  std::size_t refused = 0;
+  for (const auto& done : single) refused += done->value().has_error();
+  for (const auto& done : batches) refused += done->value().front().has_error();
+  REQUIRE(refused > 0);
+  const SentFrame after = t.a().put(500, "v");
+  CHECK(t.a().clock().intervals().size() == 1);
+  // A dot that was given back is not taken for one of the key that it was first minted for.
+  CHECK(t.a().put(500, "w").frame.context.contains(after.frame.live.at(0).dot));
+}
+
 TEST_CASE("what is wrong with one write leaves the others alone", "[together]") {
   Transfer t;
   t.a().put(1, "before");

@@ -80,6 +80,7 @@ struct HomeStore::Draft {
   Object object;
   DotSet seen;
   std::vector<Dot> learned;
+  std::optional<Dot> minted{};  ///< The one of `learned` that was made for this change.
 };
 
 /// A change of one key as a part of a batch.
@@ -120,6 +121,17 @@ class HomeStore::Changes {
     Draft draft{std::move(object), {}, {}};
     draft.seen = last > 0 ? std::move(all_[last - 1].draft.seen) : store_->arcs_[arc].seen;
     add(arc, key, std::move(draft));
+  }
+  /// The engine refused the batch, and nothing was awaited since it was decided. Nobody has seen
+  /// its dots, so they are minted again: unused, they would stay gaps in every replica's clock.
+  void return_dots() {
+    for (auto change = all_.rbegin(); change != all_.rend(); ++change) {
+      ArcState& arc = store_->arcs_[change->arc];
+      const std::optional<Dot>& dot = change->draft.minted;
+      if (!dot || dot->counter != arc.counter) continue;
+      --arc.counter;
+      if (!arc.recent.empty() && arc.recent.back().first == *dot) arc.recent.pop_back();
+    }
   }
   bool empty() const { return all_.empty(); }
   std::vector<Changed>& all() { return all_; }

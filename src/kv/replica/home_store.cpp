@@ -126,8 +126,8 @@ bool HomeStore::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame
   const DotSet passed = fold_passed(arc, key->first, draft.object);
   Change merged = merge(draft.object, draft.seen, frame);
   draft.learned = std::move(merged.learned);
-  if (const auto dot = remove_replaced(arc, key->first, draft.object, draft.seen))
-    draft.learned.push_back(*dot);
+  draft.minted = remove_replaced(arc, key->first, draft.object, draft.seen);
+  if (draft.minted) draft.learned.push_back(*draft.minted);
   draft.object.rest.subtract(passed);
   count(key->first, state.object, draft.object, merged);
   // Nothing new, and what is known is durable. (While changes of the key are under way the commit
@@ -218,6 +218,7 @@ Task<Status> HomeStore::commit(Changes changes, engine::Durability durability,
                               [done](Committed committed) { (*done)(std::move(committed)); });
     if (!queued) {
       if (parts_.statistics != nullptr) count_refusal(*parts_.statistics, queued.error());
+      changes.return_dots();
       (*done)(queued.error());
       return;
     }

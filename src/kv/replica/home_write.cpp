@@ -164,7 +164,8 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
         !room)
       return room;
     draft.learned.push_back(result.dot);
-    ++arc.counter;  // even if the commit is refused: a counter is never used twice
+    draft.minted = result.dot;
+    ++arc.counter;
     note_minted(arc, result.dot, write.data_key);
   }
 

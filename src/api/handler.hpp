@@ -38,6 +38,7 @@ class Handler final : public HttpHandler {
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) { slow_ = slow; }
   void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
+  const Unsent& unsent() const { return unsent_; }
 
  private:
   Asked asked(const HttpHead& head);

@@ -8,6 +8,7 @@
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
+#include "kv/flow/write_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
@@ -15,11 +16,13 @@
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
+#include "node/memory_plan.hpp"
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -78,6 +81,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
+        supervisor_(world.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -90,6 +94,7 @@ class Node::Impl {
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
+    storage_.upkeep_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -105,6 +110,13 @@ class Node::Impl {
 
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
+
+  Task<void> interrupt_requests() {
+    for (const auto& shard : shards_) {
+      Task<void> interrupted = on_executor(shard->loop.executor(), shard->interrupt_requests());
+      co_await std::move(interrupted);
+    }
+  }
 
   Task<void> close() { return on_executor(world_.control().executor(), close_here()); }
 
@@ -169,6 +181,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
+    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
+      co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -224,7 +238,7 @@ class Node::Impl {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request};
+                             config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -257,7 +271,10 @@ class Node::Impl {
                              config_.http_names,
                              {},
                              config_.spans,
-                             config_.slow_request};
+                             config_.slow_request,
+                             config_.query_plus_literal,
+                             &write_throttle_,
+                             memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -298,6 +315,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    supervisor_.provide(documents);
   }
 
   static Task<std::string> tell_log(api::DocumentRequest request) {
@@ -343,6 +361,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
@@ -368,12 +387,15 @@ class Node::Impl {
 
   Task<void> retire_here() {
     readiness_.retire();
+    supervisor_.retire();
     if (control_) co_await control_->hand_over();
   }
 
   Task<void> close_here() {
     closing_ = true;
+    supervisor_.retire();
     co_await nursery_.close();
+    co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -394,6 +416,8 @@ class Node::Impl {
   kv::LocalReader reader_;
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
+  const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
+  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;
@@ -406,6 +430,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;
@@ -431,6 +456,7 @@ Task<Status> Node::ready() { return impl_->ready(); }
 Task<void> Node::change(NodeConfig config) { return impl_->change(std::move(config)); }
 Task<void> Node::retire() { return impl_->retire(); }
 bool Node::is_retired() const { return impl_->is_retired(); }
+Task<void> Node::interrupt_requests() { return impl_->interrupt_requests(); }
 Task<void> Node::close() { return impl_->close(); }
 const cluster::Identity& Node::identity() const { return impl_->identity(); }
 const cluster::Metadata& Node::metadata() const { return impl_->metadata(); }

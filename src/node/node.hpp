@@ -67,6 +67,7 @@ struct NodeConfig {
   std::uint16_t peer_port = 0;
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
+  bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
 
   std::size_t memory_bytes = std::size_t{512} << 20;  ///< Of the data engine, all told.
   std::size_t memtable_bytes = std::size_t{64} << 20;
@@ -119,6 +120,10 @@ class Node {
   Task<void> retire();
   /// Whether a client that asks regularly was told so since; true at once where nobody asks.
   bool is_retired() const;
+
+  /// Ends long polls and waits for hint delivery with a response, now and from now on. To be called
+  /// when no new clients are accepted any more. After ready(), on any loop.
+  Task<void> interrupt_requests();
 
   /// Waits for all work under way, once clients and peers have been turned away. On any loop.
   Task<void> close();

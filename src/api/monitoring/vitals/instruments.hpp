@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/node_fault.hpp"
+#include "api/monitoring/vitals/storage_report.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
@@ -35,6 +36,7 @@ struct Instruments {
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
   /// What the node has found wrong with itself. Any thread; may be empty.
   std::function<std::vector<NodeFault>()> faults{};
+  std::function<StorageReport()> storage = [] { return StorageReport(); };  ///< Any thread.
 };
 
 }  // namespace ouro::api

@@ -271,10 +271,11 @@ void Parser::add_cluster() {
 
 void Parser::add_recover(CLI::App& parent) {
   CLI::App& command = add_command(
-      parent, "recover", "Go on after a majority of the voters was lost for good",
+      parent, "recover", "Recover from the loss of most voters, or restore a cluster from backups",
       "  ouro cluster recover ouro-data                     what this node knows, and what to do\n"
       "  ouro cluster recover ouro-data --lead              on the survivor that knows most\n"
-      "  ouro cluster recover ouro-data --follow 1f2e@4.57  on the others, as that one prints it");
+      "  ouro cluster recover ouro-data --follow 1f2e@4.57  on the others, as that one prints it\n"
+      "  ouro cluster recover ouro-data --from-backup       the same for restored directories");
   command.add_option("DIR", recover.directory, "The data directory of a node that is stopped")
       ->required();
   auto* const lead = command.add_flag("--lead", recover.lead, "This node goes on, alone at first");
@@ -282,6 +283,8 @@ void Parser::add_recover(CLI::App& parent) {
       .add_option("--follow", recover.follow, "This node gives up its metadata log for that one's")
       ->type_name("GROUP")
       ->excludes(lead);
+  command.add_flag("--from-backup", recover.from_backup,
+                   "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
                    "Follow also a node that knows less than this one");
   command.add_flag("--yes", recover.yes, "Do not ask");

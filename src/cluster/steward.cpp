@@ -140,6 +140,11 @@ Task<void> Steward::carry_on_change() {
     applied_.clear();
     co_return;
   }
+  if (should_roll_back(*state)) {
+    CommandBody body = Abort{state->change->id};
+    co_await propose(std::move(body));
+    co_return;
+  }
   const ArcLists lists(*state);
   std::vector<ring::Arc> finish = arcs_to_finish(*state, lists, applied_);
   const bool may_finish = !is_ending(*state->change) ||

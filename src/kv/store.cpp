@@ -203,10 +203,12 @@ Task<Message> Store::answer_fetch(Message request, Instant deadline) {
   const Epoch epoch = with_.metadata.view()->epoch();
   if (!arc) co_return encode_fetch_reply(arc.error(), epoch);
   load_.read(*arc);
+  const bool unconfirmed = with_.homes.unconfirmed(*arc);
   Result<LocalObject> local =
       co_await read_replica(with_, *arc, std::move(order->data_key), order->as_of, deadline);
   if (!local) co_return encode_fetch_reply(local.error(), epoch);
   FetchAnswer answer;
+  answer.unconfirmed = unconfirmed;
   answer.digest = digest(local->object);
   answer.context = filled_context(local->object, local->seen);
   if (!order->digest_only) answer.object = std::move(local->object);
@@ -241,6 +243,7 @@ Task<Result<ArcId>> Store::admit(Epoch epoch, std::string_view data_key, unsigne
                                  Instant deadline) {
   Task<bool> catch_up = reach_epoch(with_.metadata, with_.loop.clock(), epoch, deadline);
   const bool caught_up = co_await std::move(catch_up);
+  if (!caught_up && epoch > missed_epoch()) missed_epoch_.store(epoch, std::memory_order_relaxed);
   if (!caught_up)
     co_return Error{ErrorCode::stale_epoch,
                     "the request is of epoch " + std::to_string(epoch) +

@@ -1,5 +1,6 @@
 #include "node/administration.hpp"
 
+#include "cluster/planning/steward_plan.hpp"
 #include "kv/flow/pace.hpp"
 #include "runtime/reply.hpp"
 
@@ -85,7 +86,16 @@ Task<Result<cluster::Applied>> NodeAdministration::propose_here(cluster::Command
   cluster::Command command;
   command.body = std::move(body);
   command.origin = {std::move(who), loop_.clock().wall()};
-  co_return co_await control_.metadata().propose(std::move(command), deadline);
+  // The steward rolls back the join of a lost node; this only tells the operator.
+  bool rolls_back = false;
+  if (std::holds_alternative<cluster::ForgetLost>(command.body)) {
+    cluster::State trial = *state();
+    rolls_back = cluster::apply(trial, command) && cluster::should_roll_back(trial);
+  }
+  Result<cluster::Applied> applied =
+      co_await control_.metadata().propose(std::move(command), deadline);
+  if (applied && rolls_back) applied->what += "; the change that it was joining in is rolled back";
+  co_return applied;
 }
 
 // Sizes are for people: a member that does not tell them at once is not waited for.

@@ -296,7 +296,8 @@ Task<void> Control::register_run() {
   while (!closing_ && !fence_.may_mint()) {
     cluster::Command command;
     command.body = cluster::Register{parts_.identity.node,
-                                     registration_of(parts_.config, parts_.identity, parts_.run)};
+                                     registration_of(parts_.config, parts_.identity, parts_.run),
+                                     parts_.identity.earlier_boots};
     command.origin = {"the node itself", loop.clock().wall()};
     const Instant deadline = loop.clock().now() + registering_time;
     const auto done = co_await metadata_.propose(std::move(command), deadline);

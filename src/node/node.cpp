@@ -20,6 +20,7 @@
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
+#include "node/self_check.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
@@ -283,6 +284,9 @@ class Node::Impl {
       shards_.clear();  // never connected nor started: there is nothing to close
       return loaded;
     }
+    // A disk that was rolled back looks like a restart. A first run has acknowledged nothing.
+    if (identity_->boot > 1)
+      for (const auto& shard : shards_) shard->repair.begin_catch_up();
     std::vector<kv::NodeRepair::Part> parts_of_repair;
     for (const auto& shard : shards_)
       parts_of_repair.push_back({&shard->loop, &shard->repair, &shard->scrub});
@@ -361,8 +365,28 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
+  }
+
+  SelfSigns self_signs() const {
+    const raft::GroupStatus group = control_->metadata().group().status();
+    SelfSigns signs;
+    if (group.stopped) signs.metadata_stopped = group.problem;
+    signs.forgot = group.forgot;
+    signs.registered = control_->fence().may_mint();
+    signs.epoch = control_->metadata().view()->epoch();
+    const std::shared_ptr<const cluster::LivenessView> liveness = control_->liveness().view();
+    for (const cluster::MemberLiveness& member : liveness->members)
+      if (member.state == cluster::swim::State::alive)
+        signs.peer_epoch = std::max(signs.peer_epoch, member.epoch);
+    const auto reachable = [this](NodeId node) { return world_.control().peers().reachable(node); };
+    for (const auto& shard : shards_) {
+      signs.catching_up = signs.catching_up || shard->repair.startup_lag().any_behind(reachable);
+      signs.missed_epoch = std::max(signs.missed_epoch, shard->store->missed_epoch());
+    }
+    return signs;
   }
 
   Task<void> observe() {
@@ -381,6 +405,10 @@ class Node::Impl {
     while (*begun_ && !closing_ && !settled_ && clock.now() < enough &&
            !control_->is_settled(patience))
       co_await sleep_until(clock, clock.now() + poll_again);
+    if (*begun_ && !closing_ && !self_check_) {
+      self_check_.emplace(world_.control(), readiness_, [this] { return self_signs(); });
+      self_check_->start();
+    }
     settled_ = true;  // others may leave later: that makes a node that serves no less ready
     co_return *begun_;
   }
@@ -395,6 +423,7 @@ class Node::Impl {
     closing_ = true;
     supervisor_.retire();
     co_await nursery_.close();
+    if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
@@ -430,6 +459,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once

@@ -15,6 +15,10 @@
 namespace ouro::node {
 namespace {
 
+/// More starts than a node has between the first and the last copy of one backup. Matters at
+/// feature level 1 only, where boot numbers do not follow the clock.
+constexpr Boot boots_after_backup = 256;
+
 // What the node would have applied if all of its log were committed.
 Result<std::optional<cluster::State>> replay(engine::Db& meta) {
   std::optional<cluster::State> state;
@@ -123,6 +127,11 @@ Status wait_for(engine::Db& meta, const Takeover& leader, bool accept_log_loss) 
   }
   if (const Status noted = note_new_group(meta, leader.group); !noted) return noted;
   return raft::forget_log(meta, raft_table, leader.group);
+}
+
+Status accept_backup(engine::Db& meta) {
+  const Status skipped = cluster::skip_runs(meta, system_table, boots_after_backup);
+  return skipped ? cluster::forget_refusal(meta, system_table) : skipped;
 }
 
 }  // namespace ouro::node

@@ -1,1 +1,102 @@
-#include "node/readiness.hpp"
+#include "node/self_check.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration self_check_interval = std::chrono::seconds(1);
+constexpr Duration self_check_interval_at_start = std::chrono::milliseconds(50);
+/// Longer than an election and the replication that follows it.
+constexpr Duration metadata_grace = std::chrono::seconds(10);
+
+api::NodeFault behind_fault(const SelfSigns& signs) {
+  const bool rejects = signs.missed_epoch > signs.epoch;
+  return {.code = "metadata_behind",
+          .text = fmt::format("is stuck at epoch {} while other nodes have reached {}{}: check its "
+                              "connection to the metadata leader",
+                              signs.epoch, signs.peer_epoch,
+                              rejects ? ", and rejects their requests" : ""),
+          .fix = "ouro cluster status",
+          .blocks_serving = rejects};
+}
+
+}  // namespace
+
+std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant now) {
+  starting_ = starting_ && signs.catching_up && now - started_ < catch_up_max;
+  if (std::exchange(epoch_, signs.epoch) != signs.epoch || signs.peer_epoch <= signs.epoch)
+    applied_at_ = now;
+  forgot_since_ = signs.forgot ? forgot_since_.value_or(now) : std::optional<Instant>();
+
+  std::vector<api::NodeFault> faults;
+  if (!signs.metadata_stopped.empty())
+    faults.push_back({.code = "metadata_stopped",
+                      .text = "no longer follows the metadata log: " + signs.metadata_stopped,
+                      .fix = "ouro cluster recover --help",
+                      .blocks_serving = true});
+  else if (now - applied_at_ >= metadata_grace)
+    faults.push_back(behind_fault(signs));
+  if (forgot_since_ && now - *forgot_since_ >= metadata_grace)
+    faults.push_back({.code = "metadata_lost",
+                      .text = "has lost a part of its metadata log, and cannot vote until a "
+                              "majority of the other voters readmits it",
+                      .fix = "ouro cluster status"});
+  if (!signs.registered && now - started_ >= metadata_grace)
+    faults.push_back({.code = "not_registered",
+                      .text = "cannot coordinate writes until a majority of the metadata voters "
+                              "has registered its start",
+                      .fix = "ouro cluster status"});
+  if (signs.catching_up)
+    faults.push_back({.code = "catching_up",
+                      .text = "is catching up with the other replicas after its start",
+                      .fix = "ouro repair status",
+                      .blocks_serving = starting_,
+                      .transient = true});
+  return faults;
+}
+
+SelfCheck::SelfCheck(Loop& loop, Readiness& readiness, std::function<SelfSigns()> signs)
+    : loop_(loop),
+      readiness_(readiness),
+      signs_(std::move(signs)),
+      detector_(loop.clock().now()),
+      timer_(loop.clock().make_timer()),
+      nursery_(loop.executor(), loop.clock()) {}
+
+void SelfCheck::start() {
+  publish();
+  nursery_.spawn(run());
+}
+
+Task<void> SelfCheck::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await nursery_.close();
+}
+
+void SelfCheck::publish() {
+  std::vector<api::NodeFault> faults = detector_.look(signs_(), loop_.clock().now());
+  const std::vector<api::NodeFault> before = readiness_.faults();
+  if (faults == before) return;
+  for (const api::NodeFault& fault : faults)
+    if (!fault.transient && std::ranges::count(before, fault.code, &api::NodeFault::code) == 0)
+      spdlog::warn("msg=\"node has a fault\" code={} what={:?}", fault.code, fault.text);
+  readiness_.set_faults(std::move(faults));
+}
+
+Task<void> SelfCheck::run() {
+  while (!closing_) {
+    const Duration pause =
+        detector_.starting() ? self_check_interval_at_start : self_check_interval;
+    co_await timer_->wait_until(loop_.clock().now() + pause);
+    if (!closing_) publish();
+  }
+}
+
+}  // namespace ouro::node

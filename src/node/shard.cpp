@@ -77,8 +77,8 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
 std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<Shard>>& shards) {
   std::vector<kv::Homes::Home> all;
   for (const auto& shard : shards)
-    all.push_back(
-        {&shard->loop, &shard->home, &shard->repair.lag(), nullptr, shard->parts_.write_throttle});
+    all.push_back({&shard->loop, &shard->home, &shard->repair.lag(), &shard->repair.startup_lag(),
+                   shard->parts_.write_throttle});
   return all;
 }
 

@@ -238,6 +238,7 @@ GroupStatus Core::status() const {
     status.followers.push_back({node, progress.match(),
                                 static_cast<FollowerStatus::State>(progress.state()),
                                 progress.recently_active, progress.forgot});
+  status.forgot = hard_.forgot != 0;
   status.problem = problem_;
   status.stopped = !problem_.empty();
   return status;
@@ -268,7 +269,8 @@ void Core::fail(std::string why) {
   role_ = Role::follower;
   leader_ = no_node;
   problem_ = "Raft stopped: " + std::move(why) +
-             ". Some node's disk has forgotten what it promised: replace that node.";
+             ". Some node's disk has forgotten what it promised: replace that node, or recover the "
+             "metadata.";
 }
 
 Error Core::not_leader() const {

@@ -2,6 +2,7 @@
 #include "raft/core.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace ouro::raft {
@@ -20,8 +21,21 @@ bool is_sound(const Packet& request) {
 
 }  // namespace
 
+// Every leader has all committed entries, unless it or a voter that elected it was rolled back.
+bool Core::contradicts_committed(const Packet& request) const {
+  const auto differs = [this](Index index, Term term) {
+    return index <= hard_.commit && log_.term(index).value_or(term) != term;
+  };
+  return differs(request.index, request.index_term) ||
+         std::ranges::any_of(request.entries,
+                             [&](const Entry& entry) { return differs(entry.index, entry.term); });
+}
+
 void Core::on_append(Packet& request) {
   if (!is_sound(request)) return;
+  if (contradicts_committed(request))
+    return fail("the log of the leader, node " + std::to_string(to_integer(request.from)) +
+                ", contradicts entries that were committed");
   Packet answer = packet(PacketKind::append_answer, request.from);
   if (request.index < hard_.commit) {  // an old message; what is committed is equal
     answer.granted = true;
@@ -54,7 +68,9 @@ void Core::take_entries(std::vector<Entry>& entries) {
 }
 
 void Core::on_heartbeat(const Packet& request) {
-  if (request.commit <= log_.last()) commit_to(request.commit);
+  // A heartbeat's commit index is at most what this node has acknowledged.
+  if (request.commit > log_.last()) return note_lost_entries();
+  commit_to(request.commit);
   Packet answer = packet(PacketKind::heartbeat_answer, request.from);
   answer.round = request.round;
   send(std::move(answer));

@@ -8,6 +8,9 @@
 //
 // On its way through the log it meets configurations of long ago. In some it may have been the only
 // voter, and would lead by itself: so it stays silent until it has reached the one that let it in.
+//
+// A deposed leader may not know that the node is a voter by now. So a leader readmits it only after
+// a majority has confirmed its leadership, as for a read.
 #include "raft/core.hpp"
 
 #include <utility>
@@ -35,6 +38,15 @@ bool Core::may_hear(const Packet& packet) {
   return false;
 }
 
+// The leader holds an acknowledgment for entries that are not here, so the disk was rolled back.
+// The log is an earlier state of the group's and stays.
+void Core::note_lost_entries() {
+  if (hard_.forgot != 0) return;
+  hard_.forgot = random_.next() | 1;
+  if (hard_.vote == no_node) hard_.vote = leader_;  // it may have had another vote in this term
+  leader_ = no_node;
+}
+
 void Core::remember_again() {
   if (admitted_to_ == 0 || hard_.commit < admitted_to_) return;
   hard_.forgot = 0;
@@ -47,11 +59,18 @@ void Core::on_forgot(const Packet& told) {
   if (role_ != Role::leader || found == progress_.end()) return;
   found->second = Progress(log_.last() + 1);  // what it had acknowledged it may not have
   found->second.forgot = true;
+  if (may_readmit(told.from) && reads_.add(told.round, told.from, true)) begin_reads();
+}
+
+bool Core::may_readmit(NodeId node) const {
   const Configuration& now = log_.configuration();
-  const bool settled = !now.is_joint() && log_.configuration_index() <= hard_.commit;
-  if (!settled || now.is_voter(told.from)) return;
-  Packet answer = packet(PacketKind::readmit, told.from);
-  answer.round = told.round;
+  return !now.is_joint() && log_.configuration_index() <= hard_.commit && !now.is_voter(node);
+}
+
+void Core::readmit(const ReadQueue::Read& confirmed) {
+  if (!may_readmit(confirmed.from)) return;
+  Packet answer = packet(PacketKind::readmit, confirmed.from);
+  answer.round = confirmed.id;
   answer.index = log_.configuration_index();
   send(std::move(answer));
 }

@@ -48,6 +48,10 @@ void Core::give_up_reads() {
 }
 
 void Core::answer_read(const ReadQueue::Read& read, bool confirmed) {
+  if (read.readmits) {
+    if (confirmed) readmit(read);
+    return;
+  }
   if (read.from == options_.self) {
     read_results_.push_back({read.id, confirmed ? std::optional(read.index) : std::nullopt});
     return;

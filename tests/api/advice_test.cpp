@@ -154,5 +154,26 @@ TEST_CASE("fewer nodes than replicas, slow nodes and a missing leader are told")
   CHECK(said(now, "no_leader").severity == Severity::warning);
 }
 
+TEST_CASE("buckets whose quorums cannot be met are named") {
+  Situation situation = healthy();
+  situation.oversized_quorums = {{{"ledger", "w", 3, 2}}, 4};
+  situation.unreachable_quorums = {{{"carts", "r", 3, 2}}, 1};
+  CHECK(said(situation, "bucket_quorum_too_large").fix == "ouro bucket set ledger w=2");
+  CHECK(said(situation, "bucket_quorum_unavailable").text.starts_with("bucket carts has r=3"));
+  CHECK(said(situation, "bucket_quorums_unlisted").text.ends_with(" 3"));
+  CHECK(judge(situation, advise(situation)).status == "critical");
+}
+
+TEST_CASE("a node's own faults are critical only if they keep it from serving") {
+  Situation situation = healthy();
+  situation.nodes[1].faults = {{"stopped", "has stopped", "restart", true, false},
+                               {"waiting", "waits", "", false, false},
+                               {"starting", "starts", "", true, true}};
+  CHECK(said(situation, "stopped").text == "n2 has stopped");
+  CHECK(said(situation, "stopped").severity == Severity::critical);
+  CHECK(said(situation, "waiting").severity == Severity::warning);
+  CHECK(said(situation, "starting").text.empty());
+}
+
 }  // namespace
 }  // namespace ouro::api::advice_test

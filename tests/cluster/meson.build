@@ -24,4 +24,6 @@ suites += {'cluster': [
     'voters_test.cpp',
   'witnesses_test.cpp',
     'what_if_test.cpp',
+    'boot_numbers_test.cpp',
+    'bucket_quorums_test.cpp',
   ), [cluster, sim]]}

@@ -119,5 +119,17 @@ TEST_CASE("a lost node is not waited for") {
   CHECK(arcs_to_finish(state, lists, {{old_list[0], epoch}}) == std::vector<ring::Arc>{arc});
 }
 
+TEST_CASE("a change is rolled back once if its joiner is lost, and not for a lost old node") {
+  State old_lost = joining(3);
+  done(old_lost, ForgetLost{{NodeId(1)}, false});
+  CHECK_FALSE(should_roll_back(old_lost));
+  State state = joining(3);
+  CHECK_FALSE(should_roll_back(state));
+  done(state, ForgetLost{{newcomer(state)}, false});
+  CHECK(should_roll_back(state));
+  done(state, Abort{state.change->id});
+  CHECK_FALSE(should_roll_back(state));
+}
+
 }  // namespace
 }  // namespace ouro::cluster::steward_plan_test

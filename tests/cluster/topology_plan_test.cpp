@@ -208,5 +208,20 @@ TEST_CASE("the view of a state has its lists, phases, buckets and all its member
   }
 }
 
+TEST_CASE("a plan's time goes by the slowest node's own limit, and counts keys") {
+  State state = founded(1, 16);
+  done(state, join(9, "n9"));
+  PlanKnowledge knowledge;
+  knowledge.sizes[3].assign(16, 1 << 20);
+  knowledge.bytes_per_second = 32 << 20;
+  CHECK(planned(state, knowledge).seconds == 2);  // copied, and read again
+  knowledge.rates[NodeId(2)] = {1 << 20, 1 << 20};
+  CHECK(planned(state, knowledge).seconds == 33);
+  knowledge.overheads[3].assign(16, 5 << 20);
+  CHECK(planned(state, knowledge).seconds == 113);
+  knowledge.rates[NodeId(1)] = {1 << 19, 1 << 19};  // the source
+  CHECK(planned(state, knowledge).seconds == 193);
+}
+
 }  // namespace
 }  // namespace ouro::cluster::topology_plan_test

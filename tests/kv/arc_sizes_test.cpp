@@ -77,5 +77,17 @@ TEST_CASE("sizes travel whole") {
   CHECK_FALSE(decode_sizes(encode_sizes_request()));
 }
 
+TEST_CASE("key counts and rates are sent only to a node that asks for them") {
+  Transfer t;
+  const NothingKnown metadata;
+  ArcSizes sizes({t.a().db(), t.a().lane(), t.a().world().loop(0), metadata, source_a});
+  sizes.set_rate({1, 2});
+  CHECK(t.a().run(sizes.answer(encode_sizes_request())).meta == "\x01");
+  const Result<SizeReport> report =
+      decode_report(t.a().run(sizes.answer(encode_report_request(true))));
+  REQUIRE(report);
+  CHECK(report->rate == cluster::TransferRate{1, 2});
+}
+
 }  // namespace
 }  // namespace ouro::kv::arc_sizes_test

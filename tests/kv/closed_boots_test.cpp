@@ -1,4 +1,5 @@
 // Boots that ended take no room in a clock, and count as seen for ever (rule R14).
+#include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/repair/boot_closer.hpp"
@@ -98,6 +99,67 @@ TEST_CASE("set operations with closed beginnings agree with their meaning for ev
     const Result<DotSet> read = DotSet::decode(reader);
     REQUIRE(read);
     CHECK(*read == both);
+  }
+}
+
+/// Dots, whole boots and ranges of whole boots, all at `numbers`.
+DotSet random_timed_set(SeededRandom& random, const std::vector<Boot>& numbers) {
+  DotSet set;
+  for (std::uint64_t i = random.below(6); i > 0; --i) {
+    const Actor actor{random.one_in(4) ? n0 : n1, numbers[random.below(numbers.size())]};
+    const Boot since = numbers[random.below(numbers.size())];
+    const std::uint64_t counter = counters[random.below(counters.size())];
+    if (actor.boot >= cluster::timed_boot_min && random.one_in(2))
+      set.add(Interval{actor, 0, counter_max, since <= actor.boot ? since : 0});
+    else
+      set.add(Interval{actor, random.one_in(2) ? 1 : counter,
+                       random.one_in(2) ? counter_max : counter});
+  }
+  return set;
+}
+
+TEST_CASE("set operations are exact and small across the gaps between timed boots") {
+  const std::vector<Boot> numbers{1,           2,           3,           200'000'000,
+                                  200'000'001, 200'000'002, 200'003'600, 230'000'000};
+  for (std::uint64_t seed = 1; seed <= 3000; ++seed) {
+    CAPTURE(seed);
+    SeededRandom random(seed);
+    const DotSet a = random_timed_set(random, numbers), b = random_timed_set(random, numbers);
+    DotSet both = a, other_way = b;
+    both.add(b);
+    other_way.add(a);
+    const DotSet shared = a.intersection(b), rest = a.difference(b);
+    bool right = true;
+    for (const Boot number : numbers)
+      for (const Boot boot : {number - 1, number, number + 1})
+        for (const std::uint64_t counter : counters) {
+          const Dot dot{{n1, boot}, counter};
+          const bool in_a = a.contains(dot), in_b = b.contains(dot);
+          right = right && both.contains(dot) == (in_a || in_b) &&
+                  shared.contains(dot) == (in_a && in_b) && rest.contains(dot) == (in_a && !in_b);
+        }
+    REQUIRE(right);
+    REQUIRE(rest.interval_count() < 30);
+    REQUIRE(b.covers(a) == rest.empty());
+    DotSet again = rest;
+    again.add(shared);
+    REQUIRE((again == a && other_way == both));
+    for (const DotSet& set : {both, shared, rest}) {
+      std::string bytes;
+      set.encode(bytes);
+      Reader reader(bytes);
+      const Result<DotSet> read = DotSet::decode(reader);
+      REQUIRE((read && *read == set));
+    }
+  }
+}
+
+TEST_CASE("without a timed boot no set has a form that feature level 1 cannot read") {
+  for (const Boot last : {Boot{9}, Boot{70'000}, std::numeric_limits<Boot>::max()}) {
+    DotSet closed;
+    closed.add_closed({n0, last});
+    const DotSet rest = closed.difference(DotSet{dot(n0, 5, 3)});
+    CHECK(std::ranges::none_of(rest.intervals(), [](const Interval& i) { return i.since != 0; }));
   }
 }
 

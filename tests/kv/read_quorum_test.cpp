@@ -346,5 +346,31 @@ TEST_CASE("a repair brings as much as a record takes, and calls the rest not dea
   }
 }
 
+TEST_CASE("a strict read that needs an unconfirmed replica waits for the other primaries") {
+  const auto begun = [](std::size_t pr) {
+    ReadQuorum read(three(), 2, pr);
+    read.mark_unconfirmed(n0);
+    read.add_data(n0, object({a}), DotSet{a});
+    read.add_digest(n1, digest_of({a}), DotSet{a});
+    return read;
+  };
+  CHECK(begun(0).state() == ReadState::done);
+  CHECK(begun(2).state() == ReadState::waiting);
+  CHECK(begun(2).witnesses() == Nodes{n2});
+
+  ReadQuorum newer = begun(2);
+  newer.add_digest(n2, digest_of({b}), DotSet{a, b});
+  CHECK(newer.state() == ReadState::need_data);
+  newer.add_data(n2, object({b}), DotSet{a, b});
+  CHECK(newer.state() == ReadState::done);
+  CHECK(dots_of(newer.answer().live) == Dots{b});
+
+  ReadQuorum failed = begun(2), slow = begun(2);
+  failed.add_failure(n2);
+  slow.skip_witnesses();
+  CHECK(failed.state() == ReadState::done);
+  CHECK(slow.state() == ReadState::done);
+}
+
 }  // namespace
 }  // namespace ouro::kv::read_quorum_test

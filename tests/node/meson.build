@@ -31,4 +31,7 @@ suites += {'node': [
     'write_terms_test.cpp',
     'clock_log_test.cpp',
     'clock_sim_test.cpp',
+    'restore_faults.cpp',
+    'restore_sim_test.cpp',
+    'restore_test.cpp',
   ), [sim_cluster, json]]}

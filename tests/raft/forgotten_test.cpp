@@ -116,5 +116,70 @@ TEST_CASE("its vote is not taken away without a majority that remembers") {
   CHECK_FALSE(group.admitted());
 }
 
+TEST_CASE("a deposed leader does not readmit a node that has become a voter") {
+  Cores cores(Members{{id(1), id(2), id(4)}, {id(3)}});
+  cores.elect(1);
+  cores.cut(1);
+  for (int step = 0; step < 100; ++step)
+    for (const unsigned node : {2u, 4u}) cores.tick_one(node, 1);
+  const unsigned leader = cores[2].role() == Role::leader ? 2 : 4;
+  REQUIRE(cores[leader].change_members({{id(2), id(3), id(4)}, {id(1)}}));
+  cores.exchange();
+  REQUIRE(cores[3].log().configuration().is_voter(id(3)));
+
+  cores.add(id(3), nothing_known());
+  cores.mend();
+  cores.cut(2);
+  cores.cut(4);
+  REQUIRE(cores[1].role() == Role::leader);  // its time has stood still
+  cores.tick_one(1, 5);
+  CHECK(cores.sent(PacketKind::forgot) > 0);
+  CHECK(cores.sent(PacketKind::readmit) == 0);
+  CHECK(cores[3].hard().forgot == number);
+}
+
+TEST_CASE("a voter whose log is shorter than it acknowledged gives up its vote and catches up") {
+  const Members all{{id(1), id(2), id(3)}, {}};
+  Cores cores(all);
+  cores.elect(1);
+  cores.propose(1, "a");
+  cores.add(id(3), stored(all));  // its disk as it was before the election
+  cores.tick(3);
+  REQUIRE(cores[3].hard().forgot != 0);
+  CHECK(cores[3].status().forgot);
+  CHECK(cores[3].hard().vote == id(1));  // it may have voted in this term
+
+  REQUIRE(cores[1].change_members({{id(1), id(2)}, {id(3)}}));
+  cores.tick(10);
+  CHECK(cores[3].hard().forgot == 0);
+  CHECK(cores.applied(3) == cores.applied(1));
+}
+
+TEST_CASE("a voter that only missed entries keeps its vote") {
+  Cores cores(Members{{id(1), id(2), id(3)}, {}});
+  cores.elect(1);
+  cores.cut(3);
+  cores.propose(1, "a");
+  cores.mend();
+  cores.tick(5);
+  CHECK(cores.sent(PacketKind::forgot) == 0);
+  CHECK(cores.applied(3) == cores.applied(1));
+}
+
+TEST_CASE("a member stops when a leader that was rolled back contradicts what is committed") {
+  const Members members{{id(1)}, {id(2)}};
+  Cores cores(members);
+  cores.elect(1);
+  cores.propose(1, "a");
+  cores.propose(1, "b");
+  cores.tick(3);
+  const Term term = cores[1].term();
+  const std::vector<std::string> applied = cores.applied(2);
+  cores.add(id(1), stored(members, {term}, term, 2));  // without "a" and "b"
+  cores.tick(20);
+  CHECK(cores[2].problem().find("contradicts") != std::string::npos);
+  CHECK(cores.applied(2) == applied);
+}
+
 }  // namespace
 }  // namespace ouro::raft::forgotten_test

@@ -48,8 +48,10 @@ std::string dot_text(const kv::Dot& dot) {
 Json rest_of(const kv::DotSet& rest) {
   Json dots = Json::array();
   for (const kv::Interval& interval : rest.intervals())
-    dots.push_back({{"from", dot_text({interval.actor, interval.first})},
-                    {"to", dot_text({interval.actor, interval.last})}});
+    dots.push_back(
+        {{"from", dot_text({interval.since != 0 ? interval.first_actor() : interval.actor,
+                            interval.first})},
+         {"to", dot_text({interval.actor, interval.last})}});
   return dots;
 }
 

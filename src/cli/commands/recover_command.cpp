@@ -63,7 +63,20 @@ int print(const std::string& text) {
   return std::fflush(stdout) == 0 ? done : failed;
 }
 
+void advise_restore(const RecoverCommand& command) {
+  say(fmt::format(
+      "\nNothing was changed. To restore the whole cluster from backups:\n"
+      "  1. Stop every node, put its backup in place, and run this command on it.\n"
+      "  2. On the node with the highest position (5.2 is higher than 4.61), and on no other:\n"
+      "       {}\n"
+      "  3. Run the command that it prints on every other node.\n"
+      "  4. Start all nodes.\n"
+      "The directories that the backups replace must never be started again.",
+      line(command, "--from-backup --lead")));
+}
+
 void advise(const RecoverCommand& command) {
+  if (command.from_backup) return advise_restore(command);
   say(fmt::format(
       "\nNothing was changed. Only if a majority of these voters is lost for good:\n"
       "  1. Stop ouro on every survivor, and run this command there.\n"
@@ -90,22 +103,28 @@ std::optional<int> refused(const RecoverCommand& command, const std::string& que
 }
 
 int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& standing) {
-  if (const Status may = node::may_take_over(standing); !may) return fail(may.error());
+  if (const Status may = node::may_take_over(standing, command.from_backup); !may)
+    return fail(may.error());
   if (!command.json) say(standing_text(standing));
-  const auto code = refused(command,
-                            "What only the lost voters knew is given up. Is no survivor at a "
-                            "higher position, and shall this node lead?");
+  const auto code =
+      refused(command, command.from_backup
+                           ? "All changes since the backups are discarded. Does this backup have "
+                             "the highest position?"
+                           : "What only the lost voters knew is given up. Is no survivor at a "
+                             "higher position, and shall this node lead?");
   if (code) return *code;
+  if (command.from_backup)
+    if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
   net::SystemRandom random;
   raft::GroupId group = 0;
   while (group == 0 || group == standing.log.group) group = random.next();
-  const auto taken = node::take_over(meta, group);
+  const auto taken = node::take_over(meta, group, command.from_backup);
   if (!taken) return fail(taken.error());
   const std::string token = takeover_text(*taken);
   if (command.json) return print(fmt::format("{{\"led\":true,\"follow\":\"{}\"}}\n", token));
   say("This node leads alone now. On every other survivor, with its own directory:");
-  const int printed =
-      print(fmt::format("{} cluster recover DIR --follow {}\n", invoked_as(), token));
+  const int printed = print(fmt::format("{} cluster recover DIR {}--follow {}\n", invoked_as(),
+                                        command.from_backup ? "--from-backup " : "", token));
   say("Then start this node, and when it is ready the others.");
   return printed;
 }
@@ -120,6 +139,8 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
                                  : "");
   if (!command.json) say(standing_text(standing));
   if (const auto code = refused(command, "Shall this node give up its metadata log?")) return *code;
+  if (command.from_backup)
+    if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
   const Status waits = node::wait_for(meta, *leader, command.accept_log_loss);
   if (!waits) return fail(waits.error());
   if (command.json) return print("{\"follows\":true}\n");

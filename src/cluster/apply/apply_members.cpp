@@ -1,6 +1,7 @@
 // Joining, registering, giving up, and what all members must be able to do.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
 
@@ -76,7 +77,8 @@ Status check_new(const State& state, const Join& join) {
 }
 
 // The identity rules: is this the registered data directory, and not a copy of it?
-Status check_identity(const State& state, NodeId node, const Registration& registration) {
+Status check_identity(const State& state, const Register& begun) {
+  const auto& [node, registration, earlier_boots] = begun;
   const Member& member = state.members.at(node);
   if (member.lost) return gave_up(state, node);
   if (member.instance == 0) {
@@ -90,13 +92,15 @@ Status check_identity(const State& state, NodeId node, const Registration& regis
     return refuse(ErrorCode::denied, title(state, node) +
                                          " is registered with another data directory: if its data "
                                          "is gone, join with an empty one and replace it");
-  if (registration.boot > member.boot && registration.run != member.run) return {};
+  if (registration.run != member.run &&
+      !is_superseded(member.boot, registration.boot, earlier_boots))
+    return {};
   if (registration.boot == member.boot && registration.run == member.run) return {};
   return refuse(ErrorCode::denied,
                 title(state, node) + " is registered with boot " + std::to_string(member.boot) +
-                    " and this is boot " + std::to_string(registration.boot) +
-                    ": the data directory is a copy or was restored. Stop one of the two; a copy "
-                    "joins with an empty directory");
+                    ", which this data directory did not run: it is a copy or was restored. To "
+                    "bring back one node, join with an empty directory and replace it. " +
+                    std::string(restore_advice));
 }
 
 // Members on other machines would look for it on their own.
@@ -208,8 +212,7 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
   const Registration& registration = begun.registration;
   if (const Status checked = check_member(state, begun.node); !checked) return checked.error();
   if (const Status checked = check_registration(registration); !checked) return checked.error();
-  if (const Status checked = check_identity(state, begun.node, registration); !checked)
-    return checked.error();
+  if (const Status checked = check_identity(state, begun); !checked) return checked.error();
   const bool hides = !is_loopback(state.members.at(begun.node).host);
   if (const Status reached = check_reachable(state, begun.node, registration.host);
       hides && !reached)

@@ -1,5 +1,6 @@
 #include "cluster/planning/plan_warnings.hpp"
 
+#include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
 #include <algorithm>
@@ -98,6 +99,19 @@ void warn_of_absence(std::vector<std::string>& warnings, const State& state, con
                      names + ")");
 }
 
+void warn_of_oversized_quorums(std::vector<std::string>& warnings, const State& state,
+                               const Table& after) {
+  const UnmetQuorums unmet = oversized_quorums(state, owner_count(after));
+  for (const UnmetQuorum& quorum : unmet.listed)
+    warnings.push_back(describe(quorum) + ", but the replica count will be " +
+                       std::to_string(quorum.available) +
+                       ": requests that use it are rejected until it is lowered (" +
+                       lowering_command(quorum) + ")");
+  if (unmet.count > unmet.listed.size())
+    warnings.push_back("further quorums that are too large: " +
+                       std::to_string(unmet.count - unmet.listed.size()));
+}
+
 }  // namespace
 
 std::vector<PlannedQuorum> planned_quorums(const State& state, const ArcLists& lists,
@@ -134,6 +148,11 @@ std::vector<std::string> plan_warnings(const State& state, const Table& after,
   warn_of_short_lists(warnings, after, lists);
   warn_of_zones(warnings, after, lists);
   warn_of_absence(warnings, state, lists, silent);
+  warn_of_oversized_quorums(warnings, state, after);
+  // With all nodes up, a quorum can fail only because it is too large.
+  if (std::ranges::none_of(state.members,
+                           [&](const auto& member) { return away(state, silent, member.first); }))
+    return warnings;
   for (const PlannedQuorum& quorum : quorums)
     if (quorum.reads_during < 0 || quorum.writes_during < 0)
       warnings.push_back(

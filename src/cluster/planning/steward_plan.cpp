@@ -1,5 +1,7 @@
 #include "cluster/planning/steward_plan.hpp"
 
+#include "cluster/apply/apply.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -70,6 +72,18 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
     if (std::ranges::all_of(lists.families(), enough_know)) finish.push_back(arc);
   });
   return finish;
+}
+
+bool should_roll_back(const State& state) {
+  if (!state.change || state.change->aborting) return false;
+  const auto lost_joiner = [&](const auto& seat) {
+    return is_lost(state, seat.first) && !state.table.seats.contains(seat.first);
+  };
+  if (std::ranges::none_of(state.change->target.seats, lost_joiner)) return false;
+  // Arcs that have moved cannot go back if their old replicas were all lost as well.
+  State turned = state;
+  if (!apply(turned, {Abort{state.change->id}, {}})) return false;
+  return !ArcLists(turned).stands_still();
 }
 
 }  // namespace ouro::cluster

@@ -1,5 +1,6 @@
 #include "cluster/planning/topology_plan.hpp"
 
+#include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/plan_warnings.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/next_owners.hpp"
@@ -19,10 +20,21 @@ std::uint64_t size_of(const PlanKnowledge& knowledge, unsigned n, ring::Arc arc)
   return at != knowledge.sizes.end() && arc < at->second.size() ? at->second[arc] : 0;
 }
 
-/// At the pace of the node that gets most.
-std::optional<std::uint64_t> seconds_for(const PlanKnowledge& knowledge, std::uint64_t most) {
-  if (knowledge.sizes.empty() || knowledge.bytes_per_second == 0) return std::nullopt;
-  return most / knowledge.bytes_per_second + 1;
+/// Error denied if the change would leave fewer nodes than a quorum that can be met now. Taking a
+/// lost node out is always allowed: such a quorum fails already.
+Status check_bucket_quorums(const State& state, const std::vector<NodeId>& owners) {
+  const auto lost = [&](const auto& seat) { return state.members.at(seat.first).lost; };
+  if (std::ranges::any_of(state.table.seats, lost)) return {};
+  const UnmetQuorums unmet =
+      oversized_quorums(state, owner_count({owners, {}}), owner_count(state.table));
+  if (unmet.count == 0) return {};
+  const UnmetQuorum& first = unmet.listed.front();
+  std::string message = describe(first) + ", but this change would reduce the replica count to " +
+                        std::to_string(first.available) + ". Lower it first (" +
+                        lowering_command(first) + "), or keep more nodes";
+  if (unmet.count > 1)
+    message += ". Further quorums that are too large: " + std::to_string(unmet.count - 1);
+  return Error{ErrorCode::denied, std::move(message)};
 }
 
 class Explainer {
@@ -73,6 +85,7 @@ class Explainer {
       PlannedLink& link = links_[{from, to}];
       link.from = from;
       link.to = to;
+      add_transfer(costs_, knowledge_, n, arc, {from, to});
       ++link.replicas;
       link.bytes += bytes;
       ++plan_.replicas;
@@ -92,15 +105,9 @@ class Explainer {
 
   void collect() {
     for (auto& [arc, planned] : arcs_) plan_.arcs.push_back(std::move(planned));
-    std::map<NodeId, std::uint64_t> received;
-    for (const auto& [ends, link] : links_) {
-      plan_.links.push_back(link);
-      received[link.to] += link.bytes;
-    }
-    std::uint64_t most = 0;
-    for (const auto& [node, bytes] : received) most = std::max(most, bytes);
+    for (const auto& [ends, link] : links_) plan_.links.push_back(link);
     plan_.measured = !knowledge_.sizes.empty();
-    plan_.seconds = seconds_for(knowledge_, most);
+    plan_.seconds = transfer_seconds(costs_, knowledge_);
     std::set<NodeId> nodes;
     for (const auto& [node, seat] : state_.table.seats) nodes.insert(node);
     for (const auto& [node, seat] : after_.seats) nodes.insert(node);
@@ -115,6 +122,7 @@ class Explainer {
   TopologyPlan plan_;
   std::map<ring::Arc, PlannedArc> arcs_;
   Links links_;
+  TransferCosts costs_;
   Shares before_shares_;
   Shares after_shares_;
 };
@@ -138,6 +146,7 @@ Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowle
         ErrorCode::invalid_argument,
         "nothing is staged and no arc would move: stage a join, leave, replacement, weight "
         "or zone first"};
+  if (const Status met = check_bucket_quorums(state, next->owners); !met) return met.error();
   TopologyPlan plan = explain_plan(state, next->owners, knowledge);
   plan.binding = next->binding;
   return plan;
@@ -153,6 +162,7 @@ Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
   left.measured = !knowledge.sizes.empty();
   if (!state.change) return left;
   const ArcLists lists(state);
+  TransferCosts costs;
   for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
     const ArcPhase phase = state.change->arcs[arc].phase;
     if (phase != ArcPhase::before && phase != ArcPhase::write_both) continue;
@@ -163,18 +173,17 @@ Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
     for (const NodeId node : waited_for) {
       Outstanding::Receiver& receiver = left.receivers[node];
       ++receiver.arcs;
-      for (const unsigned family : lists.families())
-        if (std::ranges::binary_search(lists.arrivals(arc, family), node))
-          receiver.bytes += size_of(knowledge, family, arc);
+      for (const unsigned family : lists.families()) {
+        if (!std::ranges::binary_search(lists.arrivals(arc, family), node)) continue;
+        receiver.bytes += size_of(knowledge, family, arc);
+        const NodeId from = lists.lists(arc, family).old_list.front();
+        add_transfer(costs, knowledge, family, arc, {from, node});
+      }
     }
     if (!waited_for.empty()) ++left.arcs;
   }
-  std::uint64_t most = 0;
-  for (const auto& [node, receiver] : left.receivers) {
-    left.bytes += receiver.bytes;
-    most = std::max(most, receiver.bytes);
-  }
-  left.seconds = left.arcs == 0 ? 0 : seconds_for(knowledge, most);
+  for (const auto& [node, receiver] : left.receivers) left.bytes += receiver.bytes;
+  left.seconds = left.arcs == 0 ? 0 : transfer_seconds(costs, knowledge);
   return left;
 }
 

@@ -1,5 +1,6 @@
 #include "cluster/state/command_codec.hpp"
 
+#include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/shared_fields.hpp"
 
 #include <array>
@@ -21,6 +22,15 @@ void registration_fields(Io& io, Value& registration) {
   io.number(registration.http_port);
   io.number(registration.peer_port);
   features_fields(io, registration.features);
+}
+
+template <class Io, class Body>
+void register_fields(Io& io, Body& body) {
+  io.number(body.node);
+  registration_fields(io, body.registration);
+  io.later(!body.earlier_boots.empty(), [&] {
+    io.sequence(body.earlier_boots, earlier_boots_max, [&io](auto& boot) { io.number(boot); });
+  });
 }
 
 template <class Io, class Value>
@@ -63,8 +73,7 @@ void body_fields(Io& io, Body& body) {
     io.text(body.name, StateLimits::name_bytes);
     seat_fields(io, body.seat);
   } else if constexpr (std::is_same_v<Kind, Register>) {
-    io.number(body.node);
-    registration_fields(io, body.registration);
+    register_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, StageLeave> || std::is_same_v<Kind, Unstage>) {
     io.number(body.node);
   } else if constexpr (std::is_same_v<Kind, StageReplace>) {

@@ -24,7 +24,9 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
 std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
 
 Status check_level(const Command& command, std::uint32_t level) {
-  const Kind& kind = kinds[command.body.index()];
+  Kind kind = kinds[command.body.index()];
+  const auto* const begins = std::get_if<Register>(&command.body);
+  if (begins != nullptr && !begins->earlier_boots.empty()) kind.level = 2;
   if (level >= kind.level) return {};
   return Error{ErrorCode::unsupported, "the cluster is at feature level " + std::to_string(level) +
                                            ", and this needs " + std::to_string(kind.level) +

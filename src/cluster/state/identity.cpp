@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "cluster/state/boot_numbers.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -13,9 +14,11 @@ namespace {
 
 constexpr std::uint8_t identity_format = 2;
 constexpr std::uint8_t contacts_format = 1;
+constexpr std::uint8_t boots_format = 1;
 constexpr std::size_t contacts_max = 10'000;
 const std::string identity_key = "identity";
 const std::string contacts_key = "contacts";
+const std::string boots_key = "boots";
 const std::string joining_key = "joining";
 const std::string refused_key = "refused";
 const std::string founding_key = "founding";
@@ -58,6 +61,36 @@ Status put(engine::Db& db, engine::TableId table, const std::string& key, std::s
   const auto committed = db.commit_sync(std::move(batch), engine::Durability::disk);
   if (!committed) return committed.error();
   return {};
+}
+
+std::string encode(const BootHistory& history) {
+  std::string bytes;
+  put_fixed(bytes, boots_format);
+  put_fixed(bytes, history.clock);
+  put_varint(bytes, history.boots.size());
+  for (const Boot boot : history.boots) put_fixed(bytes, boot);
+  return bytes;
+}
+
+// A directory without the row has only counted, up to `last`.
+Result<BootHistory> read_boot_history(engine::Db& meta, engine::TableId system, Boot last) {
+  const auto stored = meta.get(system, boots_key);
+  if (!stored) return stored.error();
+  if (!*stored) return BootHistory{0, {last}};
+  Reader reader((*stored)->view());
+  const auto version = reader.fixed<std::uint8_t>();
+  BootHistory history;
+  history.clock = reader.fixed<Boot>();
+  history.boots.resize(reader.varint_up_to(earlier_boots_max));
+  for (Boot& boot : history.boots) boot = reader.fixed<Boot>();
+  if (version != boots_format || !reader.finished())
+    return Error{ErrorCode::corruption, "the data directory's list of boots is corrupt"};
+  return history;
+}
+
+Status commit_rows(engine::Db& meta, engine::Batch batch) {
+  const auto committed = meta.commit_sync(std::move(batch), engine::Durability::disk);
+  return committed ? Status() : Status(committed.error());
 }
 
 // 0: there is none.
@@ -123,7 +156,7 @@ Result<Boot> begin_joining(engine::Db& meta, engine::TableId system) {
 }
 
 Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64_t cluster,
-                           NodeId node, std::optional<std::uint64_t>) {
+                           NodeId node, std::optional<std::uint64_t> wall_us) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
   if (!*stored) return Error{ErrorCode::not_found, "the data directory belongs to no node yet"};
@@ -141,9 +174,19 @@ Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64
                                         ": choose another --data-dir"};
   if (identity.boot == std::numeric_limits<Boot>::max())
     return Error{ErrorCode::unsupported, "this node was started too often: give it a new identity"};
-  ++identity.boot;
-  if (const Status written = put(meta, system, identity_key, encode(identity)); !written)
-    return written.error();
+  engine::Batch batch;
+  // Only a cluster at feature level 2 has a founding id.
+  if (wall_us && identity.founding != 0 && identity.boot != 0) {
+    Result<BootHistory> history = read_boot_history(meta, system, identity.boot);
+    if (!history) return history.error();
+    identity.boot = next_boot(identity.boot, *wall_us, *history);
+    batch.put(system, boots_key, encode(*history));
+    identity.earlier_boots = std::move(history->boots);
+  } else {
+    ++identity.boot;
+  }
+  batch.put(system, identity_key, encode(identity));
+  if (const Status written = commit_rows(meta, std::move(batch)); !written) return written.error();
   return identity;
 }
 
@@ -161,13 +204,24 @@ engine::Batch founding_update(engine::TableId system, std::uint64_t founding) {
   return batch;
 }
 
+Status forget_refusal(engine::Db& meta, engine::TableId system) {
+  engine::Batch batch;
+  batch.remove(system, refused_key);
+  return commit_rows(meta, std::move(batch));
+}
+
 Status skip_runs(engine::Db& meta, engine::TableId system, Boot count) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
   if (!*stored) return Error{ErrorCode::not_found, "the data directory belongs to no node yet"};
   Identity identity = **stored;
   identity.boot += std::min(count, std::numeric_limits<Boot>::max() - identity.boot);
-  return put(meta, system, identity_key, encode(identity));
+  // The list of boots is incomplete, so it is no evidence against a registered one any more.
+  const Result<BootHistory> history = read_boot_history(meta, system, identity.boot);
+  engine::Batch batch;
+  batch.put(system, boots_key, encode(BootHistory{history ? history->clock : 0, {}}));
+  batch.put(system, identity_key, encode(identity));
+  return commit_rows(meta, std::move(batch));
 }
 
 Result<std::uint64_t> claim(engine::Db& data, engine::TableId table, std::uint64_t fresh) {

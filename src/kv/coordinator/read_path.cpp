@@ -29,6 +29,8 @@ using namespace std::chrono_literals;
 
 // A replica that has not answered for so long is not waited for alone, if others are quicker.
 constexpr Duration patience_with_slow = 200ms;
+// How long a read waits for further primaries because one that answered has not caught up yet.
+constexpr Duration witness_patience = 1s;
 // Repairs are worth as much as a write and have nobody waiting for them.
 constexpr Duration repair_time = 5s;
 
@@ -68,6 +70,7 @@ Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrd
                                      Instant deadline, OpenSpan span) {
   const Instant began = with.loop.clock().now();
   PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
+  const bool unconfirmed = with.homes.unconfirmed(arc);
   Result<LocalObject> local =
       co_await read_replica(with, arc, std::move(order.data_key), order.as_of, deadline);
   span.end();
@@ -77,6 +80,7 @@ Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrd
   FetchAnswer answer;
   answer.context = filled_context(local->object, local->seen);
   answer.object = std::move(local->object);
+  answer.unconfirmed = unconfirmed;
   co_return answer;
 }
 
@@ -165,13 +169,14 @@ class Reading {
     const Instant began = clock.now();
     Instant late = began + patience_;
     Instant too_long = began + patience_with_slow;
-    ReadState state = quorum_.state();
+    witnesses_until_ = began + std::min(witness_patience, (question_.deadline - began) / 2);
+    ReadState state = look();
     while (state != ReadState::done && state != ReadState::lost) {
       if (state == ReadState::need_data) ask_for_objects();
       if (state == ReadState::need_repair) repair_others();
-      std::optional<Heard> heard = co_await answers_->next(std::min(question_.deadline, late));
+      std::optional<Heard> heard = co_await answers_->next(std::min(give_up_at(), late));
       if (heard) std::visit([this](auto& what) { take(std::move(what)); }, *heard);
-      state = quorum_.state();
+      state = look();
       const Instant now = clock.now();
       // What comes last may be a word that somebody else has waited too long.
       if (now >= question_.deadline && state != ReadState::done) co_return unmet(too_late);
@@ -231,6 +236,23 @@ class Reading {
     return order;
   }
 
+  // A replica that has just started counts once the primaries that can be reached have answered.
+  ReadState look() {
+    const std::vector<NodeId> witnesses = quorum_.witnesses();
+    const auto gone = [this](NodeId node) {
+      return node != with_.self &&
+             (!with_.loop.peers().reachable(node) || with_.watch.silent(node));
+    };
+    if (!witnesses.empty() &&
+        (with_.loop.clock().now() >= witnesses_until_ || std::ranges::all_of(witnesses, gone)))
+      quorum_.skip_witnesses();
+    return quorum_.state();
+  }
+
+  Instant give_up_at() const {
+    return quorum_.witnesses().empty() ? question_.deadline : witnesses_until_;
+  }
+
   bool much_quicker_next(Duration than) const {
     const ReadReplica& next = order_[next_];
     return with_.watch.much_quicker(next.local ? PeerWatch::own_disk : next.node, than);
@@ -247,6 +269,7 @@ class Reading {
     }
     LocalObject& here = *question_.at_hand;
     const DotSet context = filled_context(here.object, here.seen);
+    if (with_.homes.unconfirmed(question_.placed.arc)) quorum_.mark_unconfirmed(replica.node);
     quorum_.add_data(replica.node, std::move(here.object), context);
   }
 
@@ -288,6 +311,7 @@ class Reading {
   void take(Answer answer) {
     --outstanding_;
     (answer.node == with_.self ? journey_.storage : journey_.replica) = answer.time;
+    if (answer.fetched && answer.fetched->unconfirmed) quorum_.mark_unconfirmed(answer.node);
     if (!answer.fetched) {
       stale_ = stale_ || answer.fetched.error().code == ErrorCode::stale_epoch;
       quorum_.add_failure(answer.node);
@@ -355,6 +379,7 @@ class Reading {
   std::size_t next_ = 0;         // in order_: who is asked next
   std::size_t outstanding_ = 0;  // requests and repairs without an answer yet
   Duration patience_{};          // until the next is asked too
+  Instant witnesses_until_{};
   bool stale_ = false;
   bool mismatched_ = false;
 };

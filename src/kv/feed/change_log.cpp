@@ -38,8 +38,7 @@ class NewsReader {
  private:
   /// Dots without a row are in `seen` and nowhere else: the log was trimmed, or never had them.
   Status look_up(const Interval& interval, ArcNews& news) {
-    const Actor first = interval.closed() ? Actor{interval.actor.node, 0} : interval.actor;
-    engine::Range range{change_key(at_.arc, {first, interval.first}),
+    engine::Range range{change_key(at_.arc, {interval.first_actor(), interval.first}),
                         change_key(at_.arc, {interval.actor, interval.last}) + '\0'};
     engine::ReadOptions options;
     options.snapshot = at_.snapshot.get();

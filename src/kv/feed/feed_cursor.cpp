@@ -1,6 +1,7 @@
 #include "kv/feed/feed_cursor.hpp"
 
 #include "base/coding.hpp"
+#include "cluster/state/boot_numbers.hpp"
 #include "kv/scan/cursor_seal.hpp"
 #include "kv/wire/wire_parts.hpp"
 
@@ -29,7 +30,7 @@ std::uint32_t name_of(std::string_view bucket, std::string_view prefix) {
 using Intervals = std::vector<Interval>;
 
 /// Nearly always all of an actor's dots up to one are known: that is an even number. Odd is a count
-/// of intervals, which follow.
+/// of intervals, which follow. A range of whole boots has its first boot in place of a length.
 void put_intervals(std::string& out, const Intervals& intervals) {
   if (intervals.empty()) return put_varint(out, 0);
   if (intervals.size() == 1 && intervals[0].first == 1 && intervals[0].last <= counter_max / 2)
@@ -37,7 +38,7 @@ void put_intervals(std::string& out, const Intervals& intervals) {
   put_varint(out, intervals.size() * 2 + 1);
   for (const Interval& interval : intervals) {
     put_varint(out, interval.first);
-    put_varint(out, interval.last - interval.first);
+    put_varint(out, interval.since != 0 ? interval.since : interval.last - interval.first);
   }
 }
 
@@ -54,6 +55,9 @@ bool read_intervals(Reader& reader, const Actor& actor, DotSet& dots, std::size_
   for (std::uint64_t i = 0; i < head / 2; ++i) {
     Interval interval{actor, reader.varint_up_to(counter_max), 0};
     interval.last = interval.first + reader.varint_up_to(counter_max - interval.first);
+    if (interval.closed() && actor.boot >= cluster::timed_boot_min && interval.last != 0 &&
+        interval.last < actor.boot)
+      interval.since = static_cast<Boot>(std::exchange(interval.last, counter_max));
     const bool sound = !interval.closed() || (interval.last == counter_max && actor.boot != 0);
     if (!reader.ok() || !sound) return false;
     dots.add(interval);

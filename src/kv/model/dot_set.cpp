@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "cluster/state/boot_numbers.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -20,14 +21,11 @@ bool before(const Interval& interval, const Dot& dot) {
 
 /// All of `a` comes before `b` begins.
 bool before(const Interval& a, const Interval& b) {
-  if (b.closed()) return a.actor.node < b.actor.node;
-  return before(a, Dot{b.actor, b.first});
+  return before(a, Dot{b.first_actor(), b.first});
 }
 
 bool begins_before(const Interval& a, const Interval& b) {
-  if (a.actor.node != b.actor.node) return a.actor.node < b.actor.node;
-  if (a.closed() || b.closed()) return a.closed() && !b.closed();
-  return a < b;
+  return Dot{a.first_actor(), a.first} < Dot{b.first_actor(), b.first};
 }
 
 /// Everything of one boot.
@@ -35,20 +33,34 @@ bool whole(const Interval& interval) { return interval.first <= 1 && interval.la
 
 /// Everything of the node up to the end of a boot.
 bool from_the_start(const Interval& interval) {
-  return interval.closed() || (whole(interval) && interval.actor.boot == 0);
+  return whole(interval) && interval.first_actor().boot == 0;
 }
 
 bool includes(const Interval& a, const Interval& b) {
   if (a.actor.node != b.actor.node) return false;
-  if (a.closed()) return a.actor.boot >= b.actor.boot;
+  if (a.closed()) return a.since <= b.first_actor().boot && a.actor.boot >= b.actor.boot;
   return a.actor == b.actor && a.first <= b.first && a.last >= b.last;
 }
 
-/// What two intervals that meet have in common.
-Interval common(const Interval& a, const Interval& b) {
-  if (a.closed() && b.closed()) return a.actor < b.actor ? a : b;
-  if (a.closed() || b.closed()) return a.closed() ? b : a;
-  return {a.actor, std::max(a.first, b.first), std::min(a.last, b.last)};
+/// Appends the canonical form of the node's whole boots `from` to `to`: one closed interval where
+/// the format has one, else a list.
+void push_boots(std::vector<Interval>& out, NodeId node, Boot from, Boot to) {
+  if (from < to && (from == 0 || to >= cluster::timed_boot_min)) {
+    out.push_back({{node, to}, 0, counter_max, from});
+    return;
+  }
+  for (std::uint64_t boot = from; boot <= to; ++boot)
+    out.push_back({{node, static_cast<Boot>(boot)}, 1, counter_max});
+}
+
+/// Appends what two intervals that meet have in common.
+void push_common(std::vector<Interval>& out, const Interval& a, const Interval& b) {
+  if (a.closed() && b.closed())
+    push_boots(out, a.actor.node, std::max(a.since, b.since), std::min(a.actor, b.actor).boot);
+  else if (a.closed() || b.closed())
+    out.push_back(a.closed() ? b : a);
+  else
+    out.push_back({a.actor, std::max(a.first, b.first), std::min(a.last, b.last)});
 }
 
 /// The first interval that ends at or after `dot`.
@@ -57,46 +69,83 @@ std::vector<Interval>::const_iterator find(const std::vector<Interval>& interval
                               [&](const Interval& interval) { return before(interval, dot); });
 }
 
-/// A closed beginning of which `hole` takes something away: what is left before the hole, then the
-/// boots that are left one by one, still without any hole.
-std::vector<Interval> opened(const Interval& closed, const Interval& hole) {
-  const Actor& last = closed.actor;
-  std::vector<Interval> parts;
-  std::uint64_t boot = hole.actor.boot;  // wide, to end behind the last one
-  if (boot + listed_boots_max < last.boot) return {closed};
-  if (!hole.closed() && boot > 1)
-    parts.push_back({{last.node, static_cast<Boot>(boot - 1)}, 0, counter_max});
-  if (!hole.closed() && boot == 1) parts.push_back({{last.node, 0}, 1, counter_max});
-  if (hole.closed()) ++boot;
-  for (; boot <= last.boot; ++boot)
-    parts.push_back({{last.node, static_cast<Boot>(boot)}, 1, counter_max});
-  return parts;
-}
+/// Subtracts sorted intervals, the holes, from others that are given in order.
+class IntervalCutter {
+ public:
+  IntervalCutter(const std::vector<Interval>& holes, std::vector<Interval>& out)
+      : hole_(holes.begin()), end_(holes.end()), out_(out) {}
+
+  void cut(const Interval& left) {
+    if (!left.closed()) return cut_counters(left);
+    if (!meets(left) || stays_closed(left)) return out_.push_back(left);
+    const NodeId node = left.actor.node;
+    std::uint64_t from = left.since;  // wide, to end behind the last boot
+    while (from <= left.actor.boot) {
+      const Interval rest{left.actor, 0, counter_max, static_cast<Boot>(from)};
+      if (!meets(rest)) return push_boots(out_, node, rest.since, left.actor.boot);
+      const Interval hole = *hole_;
+      const Boot first = hole.first_actor().boot;
+      if (first > from) push_boots(out_, node, rest.since, first - 1);
+      if (!hole.closed()) cut_counters({hole.actor, 1, counter_max});
+      from = std::uint64_t{hole.actor.boot} + 1;
+    }
+  }
+
+ private:
+  /// Skips the holes before `left`. Does the next one take anything from it?
+  bool meets(const Interval& left) {
+    while (hole_ != end_ && before(*hole_, left)) ++hole_;
+    return hole_ != end_ && !before(left, *hole_);
+  }
+
+  /// Whether too many boots would be left to list, and no timed boot shows that the cluster can
+  /// read them as one interval. A removed node is closed up to the largest boot at any level.
+  bool stays_closed(const Interval& left) const {
+    const Boot last = left.actor.boot;
+    if (left.since != 0 || std::uint64_t{hole_->actor.boot} + listed_boots_max >= last)
+      return false;
+    if (last != std::numeric_limits<Boot>::max()) return last < cluster::timed_boot_min;
+    for (auto hole = hole_; hole != end_ && hole->actor.node == left.actor.node; ++hole)
+      if (hole->actor.boot >= cluster::timed_boot_min) return false;
+    return true;
+  }
+
+  void cut_counters(Interval left) {
+    // The last hole may reach into the next interval: it is looked at again.
+    for (; meets(left); ++hole_) {
+      if (left.first < hole_->first) out_.push_back({left.actor, left.first, hole_->first - 1});
+      if (hole_->last >= left.last) return;
+      left.first = hole_->last + 1;
+    }
+    out_.push_back(left);
+  }
+
+  std::vector<Interval>::const_iterator hole_, end_;
+  std::vector<Interval>& out_;
+};
 
 }  // namespace
 
 bool DotSet::joins(const Interval& last, const Interval& next) {
   if (last.actor.node != next.actor.node) return false;
-  if (last.closed() && next.actor.boot <= last.actor.boot) return true;
-  if (next.closed()) return true;
+  const Boot begin = next.first_actor().boot;
+  if ((last.closed() || next.closed()) && begin <= last.actor.boot) return true;
   if (last.actor == next.actor) return next.first <= last.last + 1;
-  return from_the_start(last) && whole(next) && next.actor.boot == last.actor.boot + 1;
+  return whole(last) && whole(next) && begin == last.actor.boot + 1 &&
+         (from_the_start(last) || next.actor.boot >= cluster::timed_boot_min);
 }
 
 void DotSet::append(std::vector<Interval>& out, const Interval& next) {
-  if (out.empty() || !joins(out.back(), next)) {
-    out.push_back(next);
-    return;
+  Interval joined = next;
+  // What has become whole boots may continue what is before it.
+  while (!out.empty() && joins(out.back(), joined)) {
+    const Interval last = out.back();
+    out.pop_back();
+    if (!last.closed() && !joined.closed() && last.actor == joined.actor)
+      joined = {last.actor, last.first, std::max(last.last, joined.last)};
+    else
+      joined = {std::max(last.actor, joined.actor), 0, counter_max, last.first_actor().boot};
   }
-  const Interval last = out.back();
-  if (last.closed() || last.actor != next.actor) {
-    out.back() = {std::max(last.actor, next.actor), 0, counter_max};
-    return;
-  }
-  out.pop_back();
-  const Interval joined{last.actor, last.first, std::max(last.last, next.last)};
-  // A boot that is whole now may continue what is before it.
-  if (whole(joined) && !whole(last)) return append(out, joined);
   out.push_back(joined);
 }
 
@@ -107,7 +156,12 @@ DotSet::DotSet(std::initializer_list<Dot> dots) {
 void DotSet::add(Dot dot) { add(Interval{dot.actor, dot.counter, dot.counter}); }
 
 void DotSet::add(const Interval& interval) {
-  if (interval.closed()) return add_closed(interval.actor);
+  if (interval.closed()) {
+    check(interval.actor.node != NodeId{} && interval.since <= interval.actor.boot);
+    DotSet boots;
+    push_boots(boots.intervals_, interval.actor.node, interval.since, interval.actor.boot);
+    return add(boots);
+  }
   check(well_formed({interval.actor, interval.first}));
   check(interval.first <= interval.last && interval.last <= counter_max);
   // One counter earlier, so that an interval that ends just before is joined.
@@ -136,9 +190,7 @@ void DotSet::add(const Interval& interval) {
 
 void DotSet::add_closed(const Actor& last) {
   check(last.node != NodeId{} && last.boot != 0);
-  DotSet closed;
-  closed.intervals_.push_back({last, 0, counter_max});
-  add(closed);
+  add(Interval{last, 0, counter_max});
 }
 
 void DotSet::add(const DotSet& other) {
@@ -161,29 +213,8 @@ void DotSet::subtract(const DotSet& other) {
 
 DotSet DotSet::difference(const DotSet& other) const {
   DotSet result;
-  auto hole = other.intervals_.begin();
-  const auto cut = [&](Interval left) {
-    while (hole != other.intervals_.end() && before(*hole, left)) ++hole;
-    // The last hole may reach into the next interval: it is looked at again.
-    for (; hole != other.intervals_.end() && !before(left, *hole); ++hole) {
-      if (left.closed()) break;
-      if (left.first < hole->first)
-        result.intervals_.push_back({left.actor, left.first, hole->first - 1});
-      left.first = hole->last + 1;
-      if (left.first > left.last) break;
-    }
-    if (left.first <= left.last) result.intervals_.push_back(left);
-  };
-  for (const Interval& left : intervals_) {
-    while (hole != other.intervals_.end() && before(*hole, left)) ++hole;
-    const bool opens = left.closed() && hole != other.intervals_.end() && !before(left, *hole);
-    if (!opens) {
-      cut(left);
-    } else if (!includes(*hole, left)) {
-      const std::vector<Interval> parts = opened(left, *hole);
-      for (const Interval& part : parts) cut(part);
-    }
-  }
+  IntervalCutter cutter(other.intervals_, result.intervals_);
+  for (const Interval& left : intervals_) cutter.cut(left);
   return result;
 }
 
@@ -197,7 +228,7 @@ DotSet DotSet::intersection(const DotSet& other) const {
     } else if (before(*right, *left)) {
       ++right;
     } else {
-      result.intervals_.push_back(common(*left, *right));
+      push_common(result.intervals_, *left, *right);
       before(*left, Dot{right->actor, right->last}) ? ++left : ++right;
     }
   }

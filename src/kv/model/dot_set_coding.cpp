@@ -1,6 +1,7 @@
 // The bytes of a dot set.
 #include "kv/model/dot_set.hpp"
 
+#include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/families.hpp"
 #include "kv/model/strict_reader.hpp"
 
@@ -13,6 +14,8 @@ namespace {
 
 constexpr char clock_version = 1;
 constexpr char parted_clock_version = 2;
+/// In place of an actor's count of intervals: a range of whole boots ends with this actor.
+constexpr std::uint64_t boot_range_mark = DotSet::interval_count_max + 1;
 
 Error damaged_set() {
   return {ErrorCode::corruption, "dot set: not in its canonical form, or cut short"};
@@ -34,6 +37,13 @@ Actor read_actor(StrictReader& strict, const Actor& previous) {
           static_cast<Boot>(boot)};
 }
 
+/// Reads the range of whole boots that ends with `last`.
+Interval read_boot_range(StrictReader& strict, const Actor& last) {
+  const auto more = static_cast<Boot>(strict.number(last.boot));
+  if (last.boot < cluster::timed_boot_min || more == 0 || more == last.boot) strict.refuse();
+  return {last, 0, counter_max, last.boot - more};
+}
+
 }  // namespace
 
 void DotSet::encode(std::string& out) const {
@@ -49,7 +59,8 @@ void DotSet::encode(std::string& out) const {
     put_varint(out, to_integer(actor.node) - to_integer(previous.node));
     put_varint(out, actor.node == previous.node ? actor.boot - previous.boot - 1 : actor.boot);
     if (from->closed()) {  // alone: a boot within it has no intervals of its own
-      put_varint(out, 0);
+      put_varint(out, from->since == 0 ? 0 : boot_range_mark);
+      if (from->since != 0) put_varint(out, actor.boot - from->since);
       previous = actor;
       ++from;
       continue;
@@ -74,10 +85,15 @@ Result<DotSet> DotSet::decode(Reader& reader) {
   const std::uint64_t actors = strict.number(interval_count_max);
   for (std::uint64_t a = 0; a < actors && strict.ok(); ++a) {
     actor = read_actor(strict, actor);
-    const std::uint64_t count = strict.number(interval_count_max - set.intervals_.size());
+    std::uint64_t count = strict.number(boot_range_mark);
     if (actor.node == NodeId{}) return damaged_set();
     const std::size_t before = set.intervals_.size();
-    if (count == 0) {
+    if (count == boot_range_mark) {
+      set.intervals_.push_back(read_boot_range(strict, actor));
+      count = 0;
+    } else if (before + count > interval_count_max) {
+      return damaged_set();
+    } else if (count == 0) {
       if (actor.boot == 0) return damaged_set();
       set.intervals_.push_back({actor, 0, counter_max});
     }

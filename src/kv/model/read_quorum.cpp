@@ -76,9 +76,32 @@ void ReadQuorum::add_failure(NodeId node) {
   if (reply != nullptr && reply->progress != Progress::known) reply->progress = Progress::failed;
 }
 
+void ReadQuorum::mark_unconfirmed(NodeId node) {
+  if (Reply* const reply = find(node)) reply->unconfirmed = true;
+}
+
+std::vector<NodeId> ReadQuorum::witnesses() const {
+  std::vector<NodeId> nodes;
+  if (required_primaries_ == 0 || skip_witnesses_) return nodes;
+  std::size_t answered = 0, confirmed = 0;
+  for (const Reply& reply : replies_) {
+    if (!reply.replica.primary || reply.progress != Progress::known) continue;
+    ++answered;
+    confirmed += reply.unconfirmed ? 0 : 1;
+  }
+  if (answered < required_primaries_ || confirmed >= required_primaries_) return nodes;
+  for (const Reply& reply : replies_)
+    if (reply.replica.primary &&
+        (reply.progress == Progress::asked || reply.progress == Progress::digest))
+      nodes.push_back(reply.replica.node);
+  return nodes;
+}
+
 ReadState ReadQuorum::state() const {
-  if (enough(Progress::known))
+  if (enough(Progress::known)) {
+    if (!witnesses().empty()) return needed().empty() ? ReadState::waiting : ReadState::need_data;
     return holders() >= required_holders_ ? ReadState::done : ReadState::need_repair;
+  }
   if (enough(Progress::digest)) return ReadState::need_data;
   return enough(Progress::asked) ? ReadState::waiting : ReadState::lost;
 }

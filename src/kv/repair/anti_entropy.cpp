@@ -16,6 +16,12 @@ constexpr Duration answer_within = 2s;
 constexpr Duration pull_time = 60s;
 /// Arcs in one message.
 constexpr std::ptrdiff_t compared_at_once = 32;
+/// For so many intervals after a start, a node that has not caught up compares more often.
+constexpr int catch_up_intervals = 10;
+constexpr int catch_up_speed = 4;
+/// A node takes closed boots in within a round. One that has just started and still lacks them
+/// after this has lost a part of their writes.
+constexpr Duration closing_time_at_start = 3s;
 
 std::vector<NodeId> without(std::span<const NodeId> nodes, NodeId self) {
   std::vector<NodeId> others(nodes.begin(), nodes.end());
@@ -37,6 +43,21 @@ AntiEntropy::AntiEntropy(Parts parts)
 
 AntiEntropy::~AntiEntropy() = default;
 
+void AntiEntropy::begin_catch_up() {
+  look_at_ring();
+  for (const auto& [peer, arcs] : shared_) startup_lag_.look(peer, arcs, parts_.loop.clock().now());
+  startup_lag_.publish();
+}
+
+// In the first interval connections are still being made.
+bool AntiEntropy::catching_up() const {
+  const Duration age = parts_.loop.clock().now() - started_;
+  return age < catch_up_intervals * parts_.limits.interval &&
+         startup_lag_.any_behind([&](NodeId peer) {
+           return age < parts_.limits.interval || parts_.loop.peers().reachable(peer);
+         });
+}
+
 void AntiEntropy::start() {
   started_ = parts_.loop.clock().now();
   nursery_.spawn(run());
@@ -57,7 +78,8 @@ Task<void> AntiEntropy::run() {
       if (!std::exchange(keeping_logs_, true)) nursery_.spawn(keep_logs());
       if (!std::exchange(closing_boots_, true)) nursery_.spawn(close_boots());
     }
-    co_await timer_->wait_until(parts_.loop.clock().now() + parts_.limits.interval);
+    const Duration pause = parts_.limits.interval / (catching_up() ? catch_up_speed : 1);
+    co_await timer_->wait_until(parts_.loop.clock().now() + pause);
   }
 }
 
@@ -88,6 +110,8 @@ void AntiEntropy::look_at_ring() {
   }
   std::erase_if(ledgers_, [&](const auto& entry) { return !owners_.contains(entry.first); });
   lag_.keep(shared_);
+  startup_lag_.keep(shared_);
+  startup_lag_.publish();
 }
 
 void AntiEntropy::compare_all() {
@@ -115,7 +139,7 @@ std::vector<ArcId> AntiEntropy::next_arcs(NodeId peer) {
 // Bit by bit, for while arcs differ each costs both sides a few microseconds, and clients wait.
 Task<void> AntiEntropy::compare(NodeId peer, std::vector<ArcId> arcs) {
   const auto times = static_cast<Duration::rep>(arcs.size() / compared_at_once + 1);
-  const Duration pause = parts_.limits.interval * 3 / 4 / times;
+  const Duration pause = catching_up() ? Duration() : parts_.limits.interval * 3 / 4 / times;
   const std::shared_ptr<const cluster::View> view = view_;
   bool answered = true;
   for (auto next = arcs.begin(); next != arcs.end() && answered && !closing_ && view == view_;) {
@@ -177,8 +201,11 @@ void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, C
     OwnerRecord& record = ledger->second.peers[peer];
     record.asked = asked;
     lag_.compared(peer, own.arc, record.here, now);
+    // Writes of closed boots are not in `here`, and a disk that was rolled back may lack them too.
+    if (record.closed.empty()) startup_lag_.compared(peer, own.arc, record.here, now);
   }
   lag_.publish();
+  startup_lag_.publish();
 }
 
 // Nobody answers: what it is known to lack grows, and others bring what it had.
@@ -201,7 +228,9 @@ std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() const {
   std::vector<DuePull> due;
   for (const auto& [arc, ledger] : ledgers_) {
     if (now < ledger.rests_until) continue;
-    const NodeId source = ledger.source(now, grace, reachable);
+    const Duration closing =
+        startup_lag_.behind(arc, reachable) ? closing_time_at_start : ArcLedger::closing_time;
+    const NodeId source = ledger.source(now, grace, reachable, closing);
     if (source == NodeId{}) continue;
     const Instant failed = std::max(ledger.peers.at(source).failed, ledger.failed_here);
     due.push_back({failed, arc, source});

@@ -9,8 +9,7 @@ namespace ouro::kv {
 namespace {
 
 engine::Range rows_of(ArcId arc, const Interval& interval) {
-  const Actor first = interval.closed() ? Actor{interval.actor.node, 0} : interval.actor;
-  return {change_key(arc, {first, interval.first}),
+  return {change_key(arc, {interval.first_actor(), interval.first}),
           change_key(arc, {interval.actor, interval.last}) + '\0'};
 }
 
@@ -18,8 +17,8 @@ engine::Range rows_of(ArcId arc, const Interval& interval) {
 DotSet up_to(const Interval& interval, const Dot& dot) {
   DotSet part;
   part.add(Interval{dot.actor, interval.closed() ? 1 : interval.first, dot.counter});
-  if (interval.closed() && dot.actor.boot > 1)
-    part.add_closed({dot.actor.node, dot.actor.boot - 1});
+  if (interval.closed() && dot.actor.boot > interval.since)
+    part.add(Interval{{dot.actor.node, dot.actor.boot - 1}, 0, counter_max, interval.since});
   return part;
 }
 

@@ -292,6 +292,7 @@ Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch) {
     return pack(MessageKind::fetch_reply, proto);
   }
   proto.set_digest(answer->digest);
+  proto.set_unconfirmed(answer->unconfirmed);
   proto.set_context(bytes_of(answer->context));
   Message message = pack(MessageKind::fetch_reply, proto);
   if (answer->object && !answer->object->live.empty())
@@ -306,6 +307,7 @@ Result<FetchAnswer> decode_fetch_reply(const Message& message) {
   if (const Status answered = error_of(*proto); !answered) return answered.error();
   FetchAnswer answer;
   answer.digest = proto->digest();
+  answer.unconfirmed = proto->unconfirmed();
   Result<DotSet> context = dots_of(proto->context());
   if (!context) return context.error();
   answer.context = std::move(*context);

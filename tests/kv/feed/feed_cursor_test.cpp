@@ -125,6 +125,15 @@ FeedCursor advanced_at_random(FeedCursor cursor, Random& random) {
   return cursor;
 }
 
+TEST_CASE("a cursor keeps a range of whole boots") {
+  FeedCursor cursor = some_cursor();
+  cursor.arcs[2]->add_closed({n0, 200'000'000});
+  cursor.arcs[2]->subtract(DotSet{dot(n0, 3, 1)});
+  const Result<FeedCursor> read = decode_cursor(encode_cursor(cursor, "b", ""), "b", "");
+  REQUIRE(read);
+  CHECK(read->arcs == cursor.arcs);
+}
+
 }  // namespace
 
 TEST_CASE("any cursor survives encoding, whole or relative to an earlier one") {

@@ -46,9 +46,12 @@ class Rules {
   std::vector<Advice> apply() && {
     arcs();
     metadata();
+    buckets();
+    change();
     for (const NodeSituation& node : now_.nodes) {
       presence(node);
       storage(node);
+      faults(node);
       clock(node);
       load(node);
       limits(node);
@@ -82,8 +85,63 @@ class Rules {
         "ouro cluster status");
   }
 
+  void buckets() {
+    for (const cluster::UnmetQuorum& quorum : now_.oversized_quorums.listed)
+      say(Severity::critical, "bucket_quorum_too_large",
+          fmt::format(
+              "{}, but the replica count is {}, so its {} are rejected: lower it or add nodes",
+              describe(quorum), quorum.available, requests_of(quorum)),
+          lowering_command(quorum));
+    for (const cluster::UnmetQuorum& quorum : now_.unreachable_quorums.listed)
+      say(Severity::critical, "bucket_quorum_unavailable",
+          fmt::format("{}, but some keys have {} of them available, so their {} fail: start the "
+                      "nodes that are down",
+                      describe(quorum), quorum.available, requests_of(quorum)),
+          "ouro cluster status");
+    const std::size_t unlisted =
+        now_.oversized_quorums.count - now_.oversized_quorums.listed.size() +
+        now_.unreachable_quorums.count - now_.unreachable_quorums.listed.size();
+    if (unlisted > 0)
+      say(Severity::critical, "bucket_quorums_unlisted",
+          fmt::format("further quorums of buckets that cannot be met: {}", unlisted),
+          "ouro bucket list");
+  }
+
+  static std::string_view requests_of(const cluster::UnmetQuorum& quorum) {
+    return quorum.property.ends_with('r') ? "reads" : "writes";
+  }
+
+  void change() {
+    if (now_.change_stuck)
+      say(Severity::critical, "change_stuck",
+          "the topology change cannot finish: all new replicas of some arcs were declared lost",
+          "ouro cluster abort");
+    for (const std::string& node : now_.change_waits_for)
+      say(Severity::warning, "change_waits",
+          fmt::format("the topology change waits for {}, which is down: start it, declare it lost, "
+                      "or abort the change",
+                      node),
+          "ouro cluster status");
+  }
+
+  void faults(const NodeSituation& node) {
+    for (const NodeFault& fault : node.faults) {
+      if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
+      const Severity lasting = fault.blocks_serving ? Severity::critical : Severity::warning;
+      say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
+          fault.fix);
+    }
+  }
+
   void presence(const NodeSituation& node) {
-    if (node.silent_for && *node.silent_for >= silent_long) {
+    if (node.lost) {
+      if (now_.changing) return;
+      say(Severity::warning, "node_lost",
+          fmt::format("{} was declared lost and is still a member: remove or replace it",
+                      node.name),
+          fmt::format("ouro cluster {} {}", node.status == "staged" ? "unstage" : "leave",
+                      node.name));
+    } else if (node.silent_for && *node.silent_for >= silent_long) {
       say(Severity::warning, "node_silent",
           fmt::format("{} has been silent for {}: start it again, or have another node take its "
                       "place",

@@ -9,6 +9,7 @@
 #include <array>
 #include <chrono>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ouro::api {
@@ -28,6 +29,18 @@ double number_at(const Json& object, std::string_view member, std::string_view p
 std::string text_at(const Json& object, const char* member) {
   const auto found = object.find(member);
   return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+std::vector<NodeFault> faults_in(const Json& vitals) {
+  std::vector<NodeFault> faults;
+  const auto listed = vitals.find("faults");
+  if (listed == vitals.end() || !listed->is_array()) return faults;
+  for (const Json& fault : *listed)
+    if (fault.is_object())
+      faults.push_back({text_at(fault, "code"), text_at(fault, "text"), text_at(fault, "fix"),
+                        fault.value("blocks_serving", Json(false)) == true,
+                        fault.value("transient", Json(false)) == true});
+  return faults;
 }
 
 NodeSituation::Limits limits_at(const Json& vitals) {
@@ -63,6 +76,10 @@ class Overview {
     now_.staged = parts_.state->staged.size();
     now_.changing = parts_.state->change.has_value();
     now_.has_leader = parts_.leader != NodeId{};
+    const cluster::State& state = *parts_.state;
+    now_.oversized_quorums = cluster::oversized_quorums(state, cluster::owner_count(state.table));
+    now_.unreachable_quorums = cluster::unreachable_quorums(state, up);
+    if (state.change) look_at_change();
 
     const std::vector<Advice> advice = advise(now_);
     const Verdict verdict = judge(now_, advice);
@@ -95,11 +112,25 @@ class Overview {
            (liveness == nullptr || liveness->state != cluster::swim::State::dead);
   }
 
+  void look_at_change() {
+    const cluster::State& state = *parts_.state;
+    const cluster::ArcLists lists(state);
+    now_.change_stuck = lists.stands_still();
+    std::set<NodeId> awaited;
+    for (ring::Arc arc = 0; arc < state.arc_count(); ++arc)
+      if (state.change->arcs[arc].phase == cluster::ArcPhase::write_both)
+        for (const NodeId node : uncovered(state, lists, arc)) awaited.insert(node);
+    for (const NodeId node : awaited)
+      if (!is_up(node)) now_.change_waits_for.push_back(state.members.at(node).name);
+  }
+
   Json entry(const cluster::Node& node) {
     NodeSituation situation;
     situation.name = node.name;
     const auto status = cluster::status(*parts_.state, node.id);
     if (status) situation.status = cluster::name(*status);
+    const cluster::Member* const member = cluster::member(*parts_.state, node.id);
+    situation.lost = member != nullptr && member->lost;
     const cluster::MemberLiveness* const liveness = seen(node.id);
     const bool self = node.id == parts_.self;
     const auto state = liveness != nullptr ? liveness->state : cluster::swim::State::alive;
@@ -143,6 +174,7 @@ class Overview {
     if (stale) return;
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
+    situation.faults = faults_in(vitals);
     situation.storage_remedy = text_at(vitals, "storage_remedy");
     situation.corruption = text_at(vitals, "corruption");
     situation.corruption_remedy = text_at(vitals, "corruption_remedy");

@@ -49,6 +49,7 @@ Task<void> Recorder::tick() {
   vitals_.transferred = 0;
   for (const cluster::IncomingArc& arc : incoming) vitals_.transferred += arc.bytes;
   look_at_storage();
+  if (instruments_.faults) vitals_.faults = instruments_.faults();
   note_dropped_hints();
   add_row();
   ++ticks_;

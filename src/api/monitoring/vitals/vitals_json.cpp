@@ -35,6 +35,17 @@ Json hints_entry(const Vitals& vitals) {
           {"targets", std::move(targets)}};
 }
 
+Json faults_entry(const Vitals& vitals) {
+  Json faults = Json::array();
+  for (const NodeFault& fault : vitals.faults)
+    faults.push_back({{"code", fault.code},
+                      {"text", fault.text},
+                      {"fix", fault.fix},
+                      {"blocks_serving", fault.blocks_serving},
+                      {"transient", fault.transient}});
+  return faults;
+}
+
 Json limits_entry(const Resources& has) {
   return {{"open_files", has.open_files},
           {"open_files_max", has.open_files_max},
@@ -83,6 +94,7 @@ std::string vitals_json(const Vitals& vitals) {
                         {"hints", hints_entry(vitals)},
                         {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
                         {"storage_problem", vitals.storage_problem},
+                        {"faults", faults_entry(vitals)},
                         {"storage_remedy", vitals.storage.writes.remedy},
                         {"corruption", vitals.storage.corruption.text},
                         {"corruption_remedy", vitals.storage.corruption.remedy},

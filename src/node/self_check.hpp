@@ -1,0 +1,72 @@
+// Finds the faults of a node's own state, for /readyz and `ouro doctor`.
+#pragma once
+
+#include "api/http/node_fault.hpp"
+#include "base/node_id.hpp"
+#include "node/readiness.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// What a node can see of itself without asking any other.
+struct SelfSigns {
+  std::string metadata_stopped;  ///< Why the metadata log has stopped for good; empty: it runs.
+  bool forgot = false;           ///< See raft::GroupStatus.
+  bool registered = true;
+  bool catching_up = false;  ///< With a reachable co-owner, since the start.
+  Epoch epoch = 0;           ///< Applied here.
+  Epoch peer_epoch = 0;      ///< The highest that a live member reports.
+  Epoch missed_epoch = 0;    ///< See kv::Store::missed_epoch().
+};
+
+/// Turns successive signs into faults. Most signs are faults only if they last. Pure.
+class FaultDetector {
+ public:
+  /// The longest that catching up delays readiness.
+  static constexpr Duration catch_up_max = std::chrono::seconds(10);
+
+  explicit FaultDetector(Instant started) : started_(started), applied_at_(started) {}
+
+  std::vector<api::NodeFault> look(const SelfSigns& signs, Instant now);
+  /// Whether the node has not been ready yet because it catches up.
+  bool starting() const { return starting_; }
+
+ private:
+  Instant started_;
+  bool starting_ = true;
+  Epoch epoch_ = 0;
+  Instant applied_at_;  // when the node last had the newest epoch, or applied one
+  std::optional<Instant> forgot_since_;
+};
+
+/// Runs a FaultDetector on the control loop and publishes what it finds. Borrows its parts.
+class SelfCheck {
+ public:
+  SelfCheck(Loop& loop, Readiness& readiness, std::function<SelfSigns()> signs);
+
+  /// The first result is published when this returns.
+  void start();
+  Task<void> close();
+
+ private:
+  void publish();
+  Task<void> run();
+
+  Loop& loop_;
+  Readiness& readiness_;
+  std::function<SelfSigns()> signs_;
+  FaultDetector detector_;
+  std::unique_ptr<Timer> timer_;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

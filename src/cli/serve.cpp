@@ -49,6 +49,8 @@ node::NodeConfig node_config(const Config& config) {
     made.self = self.id;
   }
   for (const PeerPlace& place : config.join) made.seeds.push_back({place.host, place.port});
+  made.require_all_founders = config.require_all_founders;
+  made.bootstrap_expect = config.bootstrap_expect.value_or(0);
   made.name = self.name;
   made.zone = self.zone;
   made.weight = self.weight;

@@ -63,6 +63,10 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                      "could read and change all data. Listen on 127.0.0.1, or add --insecure if "
                      "only people you trust can reach it"};
   if (!settled) return settled.error();
+  if (config->bootstrap_expect > 1U && config->join.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "--bootstrap-expect needs --join with the founders' addresses, or with a DNS name "
+                 "that resolves to them"};
   if (!config->founds() && config->join.empty()) found_alone(*config);
   return config;
 }

@@ -124,6 +124,20 @@ constexpr std::array table{
             .alone = true,
             .set = set_join,
             .show = show_join},
+    plain<&Config::bootstrap_expect>(
+        {.name = "bootstrap_expect",
+         .kind = Kind::number,
+         .least = 1,
+         .most = 64,
+         .help =
+             "Found a cluster once exactly this many empty nodes, this one included, respond at "
+             "the join addresses; not set: only join.",
+         .alone = true}),
+    plain<&Config::require_all_founders>(
+        {.name = "require_all_founders",
+         .kind = Kind::truth,
+         .help = "With [[node]] tables, found the cluster only when all of them respond, not a "
+                 "majority."}),
     Setting{.name = "http_names",
             .kind = Kind::list,
             .value = "NAME",

@@ -91,6 +91,7 @@ Message encode_welcome(const Result<Welcome>& welcome) {
     put_fixed(meta, to_integer(welcome->next_node));
     put_varint(meta, welcome->begun.size());
     for (const NodeId node : welcome->begun) put_fixed(meta, to_integer(node));
+    if (welcome->founding != 0) put_fixed(meta, welcome->founding);
   }
   return message_of(MessageKind::welcome, std::move(meta));
 }
@@ -131,6 +132,7 @@ Result<Welcome> decode_welcome(const Message& message) {
   const std::uint64_t begun = reader.varint_up_to(members_max);
   for (std::uint64_t i = 0; reader.ok() && i < begun; ++i)
     welcome.begun.push_back(NodeId(reader.fixed<std::uint32_t>()));
+  if (reader.ok() && !reader.finished()) welcome.founding = reader.fixed<std::uint64_t>();
   if (!reader.finished()) return damaged();
   return welcome;
 }

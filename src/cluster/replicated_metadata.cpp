@@ -218,7 +218,9 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (!joins || current == nullptr) co_return refused_message();
     const Result<Applied> joined = co_await propose(*command, deadline, true);
     if (!joined) co_return encode_welcome(joined.error());
-    co_return encode_welcome(welcome_for(joined->node));
+    Welcome welcome = welcome_for(joined->node);
+    welcome.founding = current->founding_id;
+    co_return encode_welcome(welcome);
   }
 
   Task<Message> answer_propose(Message request, Instant deadline) {
@@ -262,7 +264,7 @@ ReplicatedMetadata::~ReplicatedMetadata() = default;
 Status ReplicatedMetadata::open(const std::optional<State>& founding) {
   raft::Initial initial;
   if (founding) {
-    initial.group = founding->cluster;
+    initial.group = founding->founding_id != 0 ? founding->founding_id : founding->cluster;
     initial.foundation.emplace();
     initial.foundation->members = first_members(*founding);
     initial.foundation->state = encode_state(*founding);
@@ -350,7 +352,9 @@ raft::Members first_members(const State& founding) {
   std::vector<VoterCandidate> candidates;
   for (const auto& [id, member] : founding.members) {
     const Seat* const place = seat(founding, id);
-    candidates.push_back({id, place != nullptr ? place->zone : std::string(), {}, false});
+    // Founders that were absent are admitted through the log, so the others must be its majority.
+    const VoterHealth health = member.instance != 0 ? VoterHealth::healthy : VoterHealth::away;
+    candidates.push_back({id, place != nullptr ? place->zone : std::string(), health, false});
   }
   raft::Members members;
   members.voters = choose_voters(std::move(candidates));

@@ -2,7 +2,9 @@
 
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/state_view.hpp"
+#include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
+#include "runtime/not_served.hpp"
 #include "runtime/reply.hpp"
 
 #include <spdlog/spdlog.h>
@@ -21,7 +23,7 @@ constexpr Duration first_look = 20ms;
 constexpr Duration look_at_hints = 50ms;
 constexpr Duration registering_time = 5s;
 constexpr Duration catching_up_max = 5s;
-constexpr Duration asking_time = 2s;
+constexpr Duration no_view_warning_interval = 5s;
 constexpr Duration handing_over_max = 1s;
 /// So soon members of a cluster find whoever founds another at the address of one of theirs. Who
 /// comes later mistakes this node for another.
@@ -38,6 +40,8 @@ constexpr unsigned takes_no_writes = 1000;
 bool same_place(const PeerAddress& one, const PeerAddress& other) {
   return one.host == other.host && one.port == other.port;
 }
+
+Task<Message> respond_with(Message response) { co_return response; }
 
 Error refused_as_removed() {
   return {ErrorCode::denied,
@@ -57,26 +61,50 @@ Control::Control(Parts parts, std::function<void(Error)> failed)
       sizes_({*parts.storage.data, *parts.storage.transfer_lane, parts.world.control(), metadata_,
               parts.identity.node}),
       fence_(metadata_, parts.identity.node, false),
+      monitor_(monitor_parts()),
       timer_(parts.world.control().clock().make_timer()),
       registering_(parts.world.control().clock().make_timer()),
       nursery_(parts.world.control().executor(), parts.world.control().clock()) {}
 
 Control::~Control() = default;
 
-std::optional<cluster::State> Control::founding_state() const {
-  if (!parts_.config.founding) return std::nullopt;
-  cluster::Settings settings = *parts_.config.founding;
-  settings.cluster = parts_.identity.cluster;
-  settings.hash_seed = parts_.identity.hash_seed;
-  Result<cluster::State> state = cluster::found(settings);
-  if (!state) return std::nullopt;  // checked when the node was opened
-  return std::move(*state);
+IdentityMonitor::Parts Control::monitor_parts() {
+  return {parts_.world.control(),
+          metadata_,
+          fence_,
+          parts_.config,
+          parts_.identity,
+          parts_.run,
+          [this](StopReason reason) { nursery_.spawn(stop(std::move(reason))); },
+          [this](std::uint64_t founding) { adopt_founding(founding); },
+          [this](const PeerReport& report) { member_found(report); }};
+}
+
+// The first state of the log, in case the log is still empty. Nothing: the leader sends it.
+Result<std::optional<cluster::State>> Control::founding_state() const {
+  const auto record = read_founding_record(*parts_.storage.meta);
+  if (!record) return record.error();
+  Result<cluster::State> state = Error{ErrorCode::not_found, {}};
+  if (parts_.identity.founding != 0) {
+    if (*record && (*record)->accepted &&
+        (*record)->accepted->founding_id == parts_.identity.founding)
+      state = cluster::found(*(*record)->accepted);
+  } else if (parts_.config.founding) {  // release 0.1.0 founds from the configuration alone
+    cluster::Settings settings = *parts_.config.founding;
+    settings.cluster = parts_.identity.cluster;
+    settings.hash_seed = parts_.identity.hash_seed;
+    state = cluster::found(settings);
+  }
+  if (!state) return std::optional<cluster::State>();
+  return std::optional(std::move(*state));
 }
 
 Task<Status> Control::begin(const bool& closing) {
   const auto contacts = cluster::read_contacts(*parts_.storage.meta, system_table);
   if (!contacts) co_return contacts.error();
-  const Status opened = metadata_.open(founding_state());
+  const auto founding = founding_state();
+  if (!founding) co_return founding.error();
+  const Status opened = metadata_.open(*founding);
   if (!opened) co_return opened.error();
 
   Loop& loop = parts_.world.control();
@@ -84,18 +112,22 @@ Task<Status> Control::begin(const bool& closing) {
   std::vector<PeerAddress> known;
   for (const cluster::Contact& contact : *contacts)
     known.push_back({contact.node, contact.host, contact.port});
-  take_hearsay(known);
-  if (!metadata_.view()) loop.peers().set_addresses(std::move(known));
+  if (const auto state = metadata_.state()) adopt_founding(state->founding_id);
   loop.peers().serve(*this);
+  if (auto reason = co_await monitor_.check_at_start(known)) {
+    if (reason->permanent) co_await remember_refusal(reason->error.message);
+    co_return reason->error;
+  }
+  checked_ = true;
+  if (hearsay_.empty()) take_hearsay(known);
   liveness_.on_change([this](const cluster::swim::Event&) {
     remember_looks();
     steward_.wake();
   });
   liveness_.start();
   metadata_.start([this] { state_changed(); });
-  while (!metadata_.view() && !closing)
-    co_await sleep_until(loop.clock(), loop.clock().now() + first_look);
-  if (!metadata_.view()) co_return Error{ErrorCode::closed, "the node ends before it was let in"};
+  monitor_.start();
+  if (const Status let_in = co_await wait_for_view(closing); !let_in) co_return let_in.error();
   // After a restart the log on disk may end before what this node had shown to others. It serves
   // with what it has only if nobody can tell it more.
   const Instant enough = loop.clock().now() + catching_up_max;
@@ -103,6 +135,47 @@ Task<Status> Control::begin(const bool& closing) {
   steward_.start();
   nursery_.spawn(look_regularly());
   co_return Status();
+}
+
+// The leader sends the log to the registered address. A node that has no log yet and is elsewhere
+// now must therefore register first.
+Task<Status> Control::wait_for_view(const bool& closing) {
+  Loop& loop = parts_.world.control();
+  const Seed own{parts_.config.host, parts_.config.peer_port};
+  Instant next_attempt = loop.clock().now();
+  Instant next_warning = next_attempt + no_view_warning_interval;
+  while (!metadata_.view() && !closing) {
+    if (loop.clock().now() >= next_attempt && monitor_.registered_address().value_or(own) != own) {
+      std::vector<PeerAddress> members;
+      for (const auto& [id, address] : hearsay_) members.push_back(address);
+      const Status registered = co_await register_through(loop, std::move(members), parts_.config,
+                                                          parts_.identity, parts_.run);
+      if (!registered && is_refusal(registered.error().code)) co_return registered;
+      next_attempt = loop.clock().now() + look_again;
+    }
+    if (loop.clock().now() >= next_warning) {
+      spdlog::warn(
+          "msg=\"waiting for the cluster's metadata: check that the cluster has a leader and can "
+          "reach this node at its advertised address (--advertise)\" advertised={}",
+          address_text(own));
+      next_warning = loop.clock().now() + no_view_warning_interval;
+    }
+    co_await sleep_until(loop.clock(), loop.clock().now() + first_look);
+  }
+  if (!metadata_.view()) co_return Error{ErrorCode::closed, "the node ends before it was let in"};
+  co_return Status();
+}
+
+void Control::adopt_founding(std::uint64_t founding) {
+  if (founding == 0 || founding == parts_.identity.founding) return;
+  parts_.identity.founding = founding;
+  nursery_.spawn(announce_founding());
+}
+
+Task<void> Control::announce_founding() {
+  // Renaming cannot fail, and a lost write is made up for from the log or by the next probe.
+  static_cast<void>(co_await parts_.world.start_peers(peer_identity_of(parts_.identity)));
+  co_await commit_meta(cluster::founding_update(system_table, parts_.identity.founding));
 }
 
 void Control::serve(kv::TransferHomes& homes) {
@@ -135,6 +208,7 @@ Task<void> Control::close() {
   registering_->wake();
   // First, for the others wait for what they asked of it.
   co_await metadata_.close();
+  co_await monitor_.close();
   if (mover_) co_await mover_->close();
   co_await sizes_.close();
   co_await steward_.close();
@@ -143,6 +217,8 @@ Task<void> Control::close() {
 }
 
 Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
+  if (has_kind(request, BootstrapMessage::probe)) return respond_with(answer_probe(request));
+  if (!checked_) return respond_with(not_served());
   if (from != NodeId{} && cluster::Liveness::takes(request.kind))
     return liveness_.answer(from, std::move(request), deadline);
   if (from != NodeId{} && kv::ArcSizes::takes(request.kind)) return sizes_.answer();
@@ -151,6 +227,14 @@ Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
   if (request.kind == static_cast<std::uint16_t>(cluster::MessageKind::roster))
     if (const auto asker = cluster::asker_of(request)) look_who_asks(*asker);
   return metadata_.answer(from, std::move(request), deadline);
+}
+
+Message Control::answer_probe(const Message& request) {
+  const Result<NodeDescription> sender = decode_probe(request);
+  if (!sender) return cluster::refused_message();
+  if (checked_ && sender->phase >= NodePhase::active)
+    look_who_asks({sender->node, sender->registration});
+  return monitor_.answer_probe(*sender);
 }
 
 // The instance is known to the node itself and to members only.
@@ -167,7 +251,7 @@ void Control::look_who_asks(const cluster::Register& asker) {
 // would find nothing.
 void Control::turned_away(const PeerIdentity& caller) {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
-  const bool founded_now = parts_.identity.boot == 1 && parts_.config.founding.has_value() &&
+  const bool founded_now = parts_.first_run && parts_.config.founding.has_value() &&
                            parts_.world.control().clock().now() < begun_ + founding_noticed;
   // Others have joined: then it is what it claims to be.
   if (refused_ || !state || state->next_node != NodeId(2)) return;
@@ -179,18 +263,23 @@ void Control::turned_away(const PeerIdentity& caller) {
         to_integer(caller.node), caller.cluster);
     return;
   }
-  nursery_.spawn(refuse_itself(
+  std::string why =
       "the data directory was empty, so this node founded a new cluster; but node " +
-      std::to_string(to_integer(caller.node)) + " of cluster " + std::to_string(caller.cluster) +
-      " looks for one of its members at this address. If the disk of that member was lost, start "
+      std::to_string(to_integer(caller.node)) +
+      " of another cluster looks for one of its members at this address. If the disk of that "
+      "member was lost, start "
       "with an empty --data-dir and --join, and let the node take its place (ouro cluster "
       "replace). If not, remove it there (ouro cluster lost), or use another --peer-port, and "
-      "start with an empty --data-dir"));
+      "start with an empty --data-dir";
+  nursery_.spawn(stop({{ErrorCode::denied, std::move(why)}, true}));
 }
 
-Task<void> Control::refuse_itself(std::string why) {
-  co_await remember_refusal(why);
-  failed_({ErrorCode::denied, std::move(why)});
+Task<void> Control::stop(StopReason reason) {
+  // A node that left in order has given up its vote, so a leader was removed by force.
+  if (reason.removed && metadata_.group().status().role != raft::Role::leader)
+    reason.error.code = removed().code;
+  if (reason.permanent) co_await remember_refusal(reason.error.message);
+  failed_(std::move(reason.error));
 }
 
 // Hints are handed on as soon as this node knows that it leaves, and it takes no more of them.
@@ -217,6 +306,7 @@ void Control::remember_looks() {
 void Control::state_changed() {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
+  adopt_founding(state->founding_id);
   std::vector<NodeId> members;
   for (const auto& [id, member] : state->members) members.push_back(id);
   liveness_.set_members(std::move(members));
@@ -312,12 +402,15 @@ Task<void> Control::register_run() {
 
 // Where that fails the next run is refused as well, or asked again by a person.
 Task<void> Control::remember_refusal(std::string why) {
+  return commit_meta(cluster::refusal(system_table, std::move(why)));
+}
+
+Task<void> Control::commit_meta(engine::Batch batch) {
   auto start = [&](Reply<bool> reply) {
     const auto done = std::make_shared<Reply<bool>>(std::move(reply));
     const auto ended = [done](const Result<engine::Sequence>& written) {
       (*done)(written.has_value());
     };
-    engine::Batch batch = cluster::refusal(system_table, std::move(why));
     if (!parts_.storage.meta->commit(std::move(batch), engine::Durability::disk, ended))
       (*done)(false);
   };
@@ -333,7 +426,6 @@ Task<void> Control::look_regularly() {
     remember_looks();  // whoever is slow is not always told as a change
     look_at_disks();
     if (forget_moved() || !departed_.empty()) set_addresses();
-    if (cut_off()) co_await ask_for_members();
   }
 }
 
@@ -347,37 +439,11 @@ void Control::look_at_disks() {
                                                            : cluster::swim::health_good);
 }
 
-bool Control::cut_off() const {
-  return !fence_.may_mint() || metadata_.group().status().leader == raft::no_node;
-}
-
 // A node that was away, or that joins, has a log that names members of long ago: it lets only those
-// in and talks only to those. Whoever it still knows, or was told of by its user, knows more. It
-// asks as a stranger, for it may have been removed meanwhile.
-Task<void> Control::ask_for_members() {
-  std::vector<Seed> places = parts_.config.seeds;
-  if (parts_.config.founding)  // its file may be newer than the log
-    for (const cluster::Node& founder : parts_.config.founding->nodes)
-      if (founder.id != parts_.identity.node) places.push_back({founder.host, founder.peer_port});
-  for (const auto& [id, address] : present_)
-    if (id != parts_.identity.node) places.push_back({address.host, address.port});
-  Loop& loop = parts_.world.control();
-  const cluster::Register own{parts_.identity.node,
-                              registration_of(parts_.config, parts_.identity, parts_.run)};
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    const Seed place = places[next_place_++ % places.size()];
-    const Instant deadline = loop.clock().now() + asking_time;
-    Message question = cluster::encode_roster_request(own);
-    const auto reply =
-        co_await loop.peers().introduce(place.host, place.port, std::move(question), deadline);
-    if (closing_) co_return;
-    if (!reply) continue;
-    const auto roster = cluster::decode_welcome(*reply);
-    if (!roster || roster->cluster != parts_.identity.cluster) continue;
-    if (was_removed(*roster, parts_.identity.node)) co_return failed_(removed());
-    meet({roster->node, place.host, place.port});
-    co_return take_hearsay(roster->members);
-  }
+// in and talks only to those. Whoever it still knows, or was told of by its user, knows more.
+void Control::member_found(const PeerReport& report) {
+  meet({report.peer.node, report.place.host, report.place.port});
+  take_hearsay(report.members);
 }
 
 void Control::meet(PeerAddress met) {
@@ -411,7 +477,8 @@ void Control::take_hearsay(const std::vector<PeerAddress>& members) {
   for (const PeerAddress& member : members)
     if (member.node != parts_.identity.node && !(state && state->removed.contains(member.node)))
       hearsay_[member.node] = member;
-  if (state) set_addresses();
+  if (state) return set_addresses();
+  parts_.world.control().peers().set_addresses(members);
 }
 
 }  // namespace ouro::node

@@ -10,6 +10,7 @@
 #include "kv/replica/view_fence.hpp"
 #include "kv/storage/arc_sizes.hpp"
 #include "kv/transfer/mover.hpp"
+#include "node/bootstrap/identity_monitor.hpp"
 #include "node/node.hpp"
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"
@@ -34,14 +35,16 @@ class Control final : private PeerHandler {
     const NodeConfig& config;
     cluster::Identity identity;
     std::uint64_t run = 0;
+    bool first_run = false;  ///< The directory was empty when this process started.
   };
   /// `failed` is told why the node must end: somebody else took over its identity, it was removed,
   /// or it cannot read the metadata log. On the control loop.
   Control(Parts parts, std::function<void(Error)> failed);
   ~Control();
 
-  /// Opens the metadata log and takes part in it. The first view is there when it returns; a node
-  /// that joins may have to wait for it, until `closing`.
+  /// Opens the metadata log, checks with the other members that this node may run, and takes part
+  /// in the log. The first view is there when it returns; a node that joins may have to wait for
+  /// it, until `closing`.
   Task<Status> begin(const bool& closing);
   /// Once the data loops can answer: fetches and drops arcs, and registers this run.
   void serve(kv::TransferHomes& homes);
@@ -60,6 +63,7 @@ class Control final : private PeerHandler {
   kv::ArcSizes& sizes() { return sizes_; }
   /// Open once this run is registered.
   const kv::Fence& fence() const { return fence_; }
+  const IdentityMonitor& monitor() const { return monitor_; }
 
  private:
   struct Departed {
@@ -69,9 +73,15 @@ class Control final : private PeerHandler {
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
   void turned_away(const PeerIdentity& caller) override;
+  Message answer_probe(const Message& request);
   Task<Message> answer_part(Message request, Instant deadline);
   void look_who_asks(const cluster::Register& asker);
-  std::optional<cluster::State> founding_state() const;
+  Result<std::optional<cluster::State>> founding_state() const;
+  IdentityMonitor::Parts monitor_parts();
+  Task<Status> wait_for_view(const bool& closing);
+  void adopt_founding(std::uint64_t founding);
+  Task<void> announce_founding();
+  void member_found(const PeerReport& report);
   void state_changed();
   void remember_looks();
   void set_addresses();
@@ -79,11 +89,10 @@ class Control final : private PeerHandler {
   void look_at_own_fate();
   Task<void> register_run();
   Task<void> remember_refusal(std::string why);
-  Task<void> refuse_itself(std::string why);
+  Task<void> commit_meta(engine::Batch batch);
+  Task<void> stop(StopReason reason);
   Task<void> look_regularly();
   void look_at_disks();
-  bool cut_off() const;
-  Task<void> ask_for_members();
   void take_hearsay(const std::vector<PeerAddress>& members);
   void meet(PeerAddress member);
   bool forget_moved();
@@ -97,6 +106,7 @@ class Control final : private PeerHandler {
   kv::ArcSizes sizes_;
   std::unique_ptr<kv::Mover> mover_;
   kv::ViewFence fence_;
+  IdentityMonitor monitor_;
   std::map<NodeId, PeerAddress> present_;  // as the loops were last told
   std::map<NodeId, Departed> departed_;    // removed a moment ago: they still hear of it
   /// Members that others told of and the log here does not name yet: one of them may be the leader
@@ -110,12 +120,12 @@ class Control final : private PeerHandler {
   /// Members that are met elsewhere than the log says. It cannot say it before a majority of its
   /// voters has found each other.
   std::map<NodeId, Moved> moved_;
-  std::size_t next_place_ = 0;  // to ask for the members
   unsigned stalled_looks_ = 0;  // so many in a row a database took no writes
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
   bool refused_ = false;  // this run was, or somebody was told that it is none of theirs
+  bool checked_ = false;  // the check at the start has passed
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

@@ -11,5 +11,13 @@ node = declare_dependency(
     'scrub.cpp',
     'shard.cpp',
     'storage.cpp',
+    'bootstrap/bootstrapper.cpp',
+    'bootstrap/founding_record.cpp',
+    'bootstrap/founding_rules.cpp',
+    'bootstrap/founding_voter.cpp',
+    'bootstrap/identity_monitor.cpp',
+    'bootstrap/identity_rules.cpp',
+    'bootstrap/probe.cpp',
+    'bootstrap/prober.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -6,12 +6,14 @@
 #include "api/monitoring/documents/arcs_json.hpp"
 #include "api/monitoring/documents/log_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "cluster/state/rules.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/bootstrap/bootstrapper.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/readiness.hpp"
@@ -59,6 +61,11 @@ Status check_config(const NodeConfig& config, const Storage& storage) {
     if (!state) return state.error();
     if (member(*state, config.self) == nullptr)
       return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
+  } else if (!*known && config.bootstrap_expect > 0) {
+    if (!config.name.empty())
+      if (Status named = cluster::check_node_name(config.name); !named) return named;
+    if (Status seated = cluster::check_seat({config.zone, config.weight}); !seated) return seated;
+    return cluster::check_address(config.host, config.http_port, config.peer_port);
   } else if (!*known && config.seeds.empty()) {
     return Error{ErrorCode::invalid_argument,
                  "the data directory is empty: name a member to --join, or found a cluster"};
@@ -128,24 +135,32 @@ class Node::Impl {
     begun_ = std::move(begun);
   }
 
+  Task<Result<cluster::Identity>> settle_identity() {
+    const auto known = cluster::read_identity(*storage_.meta, system_table);
+    if (!known) co_return known.error();
+    if (*known) co_return resume_identity(world_, storage_, config_);
+    bootstrapper_ = std::make_unique<Bootstrapper>(
+        Bootstrapper::Parts{world_, storage_, config_, run_, closing_});
+    co_return co_await bootstrapper_->run();
+  }
+
   Task<Status> begin() {
     const Status sound =
         forget_after_repair(storage_, world_.files(), config_, world_.control().random());
     if (!sound) co_return sound.error();
-    const Result<cluster::Identity> identity =
-        co_await settle_identity(world_, storage_, config_, run_, closing_);
+    const Result<cluster::Identity> identity = co_await settle_identity();
     if (!identity) co_return identity.error();
     identity_ = *identity;
-    PeerIdentity name{identity_->cluster, identity_->node, identity_->boot};
-    const Status listening = co_await world_.start_peers(name);
+    const Status listening = co_await world_.start_peers(peer_identity_of(*identity_));
     if (!listening) co_return listening.error();
 
     const auto failed = [this](Error why) {
       if (failed_ && !closing_) failed_(std::move(why));
     };
     hint_reader_.changed(1);  // nobody has looked yet whether there are any
-    control_ = std::make_unique<Control>(
-        Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
+    control_ = std::make_unique<Control>(Control::Parts{world_, storage_, hint_reader_, config_,
+                                                        *identity_, run_, bootstrapper_ != nullptr},
+                                         failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
     const Status part = co_await control_->begin(closing_);
@@ -392,6 +407,7 @@ class Node::Impl {
   kv::HintArrivals hint_arrivals_;
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
+  std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::vector<std::unique_ptr<Shard>> shards_;

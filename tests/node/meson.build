@@ -1,6 +1,7 @@
 # The simulated cluster and its workload, shared with the suites many and scenarios.
 sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
+    'directory_faults.cpp', 'write_ledger.cpp',
     dependencies: [node, sim, catch2], override_options: ['optimization=1']),
   dependencies: [node, sim])
 
@@ -28,4 +29,6 @@ suites += {'node': [
     'scrub_test.cpp',
     'trace_test.cpp',
     'write_terms_test.cpp',
+    'directory_sim_test.cpp',
+    'founding_test.cpp',
   ), [sim_cluster, json]]}

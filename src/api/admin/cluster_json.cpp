@@ -360,17 +360,19 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
   Json removed = Json::array();
   for (const auto& [id, gone] : state.removed)
     removed.push_back({{"id", to_integer(id)}, {"name", gone.name}, {"epoch", gone.removed}});
-  return dump_json(Json{{"cluster", hex16(state.cluster)},
-                        {"epoch", state.epoch},
-                        {"as_of", rfc3339(look.wall)},
-                        {"self", node_name(state, look.self)},
-                        {"feature_level", state.feature_level},
-                        {"members", std::move(members)},
-                        {"removed", std::move(removed)},
-                        {"metadata", group_entry(look)},
-                        {"staged", actions_entry(state, state.staged)},
-                        {"change", change_entry(look)},
-                        {"audit", audit_entry(state)}});
+  return dump_json(
+      Json{{"cluster", hex16(state.cluster)},
+           {"founding", state.founding_id != 0 ? Json(hex16(state.founding_id)) : Json()},
+           {"epoch", state.epoch},
+           {"as_of", rfc3339(look.wall)},
+           {"self", node_name(state, look.self)},
+           {"feature_level", state.feature_level},
+           {"members", std::move(members)},
+           {"removed", std::move(removed)},
+           {"metadata", group_entry(look)},
+           {"staged", actions_entry(state, state.staged)},
+           {"change", change_entry(look)},
+           {"audit", audit_entry(state)}});
 }
 
 std::string plan_json(const State& state, const cluster::TopologyPlan& plan) {

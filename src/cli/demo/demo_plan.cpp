@@ -102,6 +102,7 @@ Config config_of(const cluster::Settings& settings, const cluster::Node& node,
   Config config;
   config.cluster = settings;
   config.self = node.name;
+  config.require_all_founders = true;
   config.data_dir = node_data_dir(dir, node.name);
   // Several nodes share this machine: each gets one loop and little memory.
   config.loops = 1;

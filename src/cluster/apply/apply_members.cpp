@@ -1,4 +1,6 @@
 // Joining, registering, giving up, and what all members must be able to do.
+#include "base/coding.hpp"
+#include "base/hash.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/quorum_needs.hpp"
@@ -175,6 +177,17 @@ void receive_anew(State& state) {
   }
 }
 
+// Instances and runs are random, so this differs between any two foundings, and every member
+// computes the same.
+std::uint64_t derive_founding_id(const State& state) {
+  std::string bytes;
+  for (const auto& [node, member] : state.members) {
+    put_fixed(bytes, member.instance);
+    put_fixed(bytes, member.run);
+  }
+  return hash64(bytes, state.cluster) | 1;
+}
+
 }  // namespace
 
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) {
@@ -265,6 +278,7 @@ Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Or
                                                 ": upgrade it first");
   begin(state);
   state.feature_level = feature.level;
+  if (state.founding_id == 0) state.founding_id = derive_founding_id(state);
   return told(state, origin, "the feature level is now " + std::to_string(feature.level));
 }
 

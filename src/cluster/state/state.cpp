@@ -89,6 +89,7 @@ Result<State> found(const Founding& founding) {
   State state;
   state.cluster = founding.cluster;
   state.hash_seed = founding.hash_seed;
+  state.founding_id = founding.founding_id;
   state.epoch = 1;
   state.table = found_table(founding);
   state.changed_at.assign(founding.arcs, 1);

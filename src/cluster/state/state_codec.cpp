@@ -172,14 +172,17 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool formers = std::ranges::any_of(
-      state.buckets, [](const auto& bucket) { return bucket.second.properties.former != 0; });
+  const bool founded = state.founding_id != 0;
+  const bool formers = founded || std::ranges::any_of(state.buckets, [](const auto& bucket) {
+                         return bucket.second.properties.former != 0;
+                       });
   const bool buckets_change = formers || state.next_birth != 1 || !state.held.empty() ||
                               (state.change && state.change->bucket);
   io.later(!state.closing.proof.empty() || buckets_change,
            [&] { digests_fields(io, state.closing.proof); });
   io.later(buckets_change, [&] { changing_buckets_fields(io, state); });
   io.later(formers, [&] { former_generations_fields(io, state); });
+  io.later(founded, [&] { io.fixed64(state.founding_id); });
 }
 
 Error damaged(const std::string& why) {

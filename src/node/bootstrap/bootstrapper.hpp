@@ -1,0 +1,68 @@
+// Gives an empty data directory its identity, by founding a cluster or by admission to one.
+//
+// Until then the node neither votes nor serves. docs/cluster.md describes the protocol.
+#pragma once
+
+#include "cluster/state/identity.hpp"
+#include "node/bootstrap/founding_voter.hpp"
+#include "node/storage.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// Lives on the control loop, and as long as the node: peers' requests may still refer to it.
+class Bootstrapper final : private PeerHandler {
+ public:
+  /// All of these outlive it.
+  struct Parts {
+    World& world;
+    Storage& storage;
+    const NodeConfig& config;
+    std::uint64_t run;
+    const bool& closing;
+  };
+  explicit Bootstrapper(Parts parts);
+
+  /// Waits until the directory has an identity, which is then durable and has this run's boot
+  /// number. Once. Errors: denied if the directory must not run as configured; the cluster's
+  /// permanent refusals; closed once `closing` is true; the engine's.
+  Task<Result<cluster::Identity>> run();
+
+ private:
+  /// Nothing: try again.
+  using Outcome = Result<std::optional<cluster::Identity>>;
+
+  Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  Message answer_probe(const NodeDescription& sender);
+  NodeDescription describe() const;
+  Status claim_directory();
+  Status store_flag(bool FoundingRecord::*flag);
+  Task<Result<cluster::Identity>> repeat_until_admitted();
+  Task<Outcome> try_founding();
+  Task<Outcome> try_proposing(FoundingStep step);
+  Task<Outcome> try_late_entry(std::vector<PeerReport> members);
+  Task<Outcome> try_joining(std::vector<Seed> members);
+  Result<cluster::Identity> new_identity(const PeerReport& member, NodeId node);
+  Outcome admit(const Result<cluster::Identity>& identity, const std::vector<PeerAddress>& members);
+  void log_waiting(const std::string& reason);
+
+  Parts parts_;
+  Loop& loop_;
+  Prober prober_;
+  FoundingRecord record_;
+  FoundingVoter voter_;
+  std::unique_ptr<Timer> timer_;
+  std::vector<Seed> callers_;  // peers that probed this node and may not be configured here
+  std::optional<Instant> quorum_since_;
+  Boot boot_ = 0;
+  std::string logged_reason_;
+  Instant logged_at_{};
+  bool woken_ = false;
+  bool done_ = false;
+};
+
+}  // namespace ouro::node

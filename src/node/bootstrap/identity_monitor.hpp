@@ -1,0 +1,88 @@
+// Checks, at every start and from then on, that this node is still the member it claims to be.
+//
+// The metadata log alone cannot tell: a removed node or a copy that is the only voter of its own
+// stale log can register in it. So the monitor probes the other members and the addresses at which
+// this node was registered.
+#pragma once
+
+#include "cluster/replicated_metadata.hpp"
+#include "kv/replica/fence.hpp"
+#include "node/bootstrap/identity_rules.hpp"
+#include "node/bootstrap/prober.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::node {
+
+/// Lives on the control loop. Await close() before destroying it.
+class IdentityMonitor {
+ public:
+  /// All references outlive the monitor.
+  struct Parts {
+    Loop& loop;
+    const cluster::ReplicatedMetadata& metadata;
+    const kv::Fence& fence;
+    const NodeConfig& config;
+    const cluster::Identity& identity;
+    std::uint64_t run;
+    /// There is evidence that the node must stop. Called at most once, and not for the result of
+    /// check_at_start().
+    std::function<void(StopReason)> stop;
+    /// The cluster has a founding id that `identity` lacks.
+    std::function<void(std::uint64_t)> adopt_founding;
+    /// A member responded while this node has no leader or is not registered.
+    std::function<void(const PeerReport&)> member_found;
+  };
+  explicit IdentityMonitor(Parts parts);
+
+  /// Probes all known addresses once, after the metadata log was opened and before it takes part in
+  /// the group. `contacts` are the members known apart from the log.
+  Task<std::optional<StopReason>> check_at_start(std::vector<PeerAddress> contacts);
+  /// The node is active from now on. Keeps probing the addresses that it is not connected to.
+  void start();
+  Task<void> close();
+
+  Message answer_probe(const NodeDescription& sender);
+
+  /// Where the members that responded last have this node registered.
+  const std::optional<Seed>& registered_address() const { return registered_address_; }
+  /// Describes a process of another founding at a member's address, if one responded last time.
+  std::optional<std::string> foreign_peer() const;
+
+ private:
+  NodeDescription describe() const;
+  std::vector<PeerAddress> other_members() const;
+  bool is_cut_off() const;
+  Task<void> watch();
+  Task<std::vector<Seed>> addresses_to_probe(bool all);
+  Task<std::optional<StopReason>> probe(std::vector<Seed> addresses, Duration timeout);
+  void learn_from(const PeerReport& report);
+  void note_foreign(const PeerReport& report);
+  void request_stop(StopReason reason);
+
+  Parts parts_;
+  Prober prober_;
+  std::unique_ptr<Timer> timer_;
+  std::vector<PeerAddress> contacts_;
+  std::vector<Seed> own_addresses_;  // at which this node is or was registered
+  std::vector<Seed> seeds_;          // as resolved last
+  std::optional<Seed> registered_address_;
+  std::map<std::string, std::string> foreign_peers_;              // descriptions by address
+  std::map<NodeId, std::pair<std::uint64_t, Seed>> last_probes_;  // each member's run and address
+  std::optional<Seed> foreign_seed_;
+  std::optional<Instant> active_since_;
+  std::size_t next_address_ = 0;
+  bool seeds_verified_ = false;  // a seed responded, as a member of any cluster
+  bool member_responded_ = false;
+  bool stopped_ = false;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,35 @@
+// What peers' reports prove about a node that has an identity. Pure functions.
+#pragma once
+
+#include "cluster/state/identity.hpp"
+#include "node/bootstrap/probe.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace ouro::node {
+
+/// Why a node must stop.
+struct StopReason {
+  Error error;
+  bool permanent = false;  ///< The directory must never run again.
+  bool removed = false;    ///< The node was removed from its cluster.
+};
+
+/// Whether the peer is a member of the same founding as this node. A peer that lists this directory
+/// is one even if only one of the two has learned the founding id yet.
+bool shares_history(const cluster::Identity& own, const PeerReport& report);
+
+/// The reason to stop that `reports` give, if any: the node was removed or declared lost, another
+/// process runs under its id, or a later run than this directory knows was registered. Of two
+/// processes the one that is still checking stops, else the one that became active later.
+std::optional<StopReason> find_stop_reason(const cluster::Identity& own,
+                                           const NodeDescription& self,
+                                           const std::vector<PeerReport>& reports);
+
+/// The same for the sender of a probe: the process that moved knows the old address, but the
+/// process at the old address may know nothing of the new one.
+std::optional<StopReason> find_stop_reason(const NodeDescription& self,
+                                           const NodeDescription& sender);
+
+}  // namespace ouro::node

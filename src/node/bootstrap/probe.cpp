@@ -1,0 +1,196 @@
+#include "node/bootstrap/probe.hpp"
+
+#include "cluster/cluster_wire.hpp"
+#include "cluster/state/rules.hpp"
+#include "cluster/state/shared_fields.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+using cluster::StateLimits;
+
+template <class Io, class Value>
+void description_fields(Io& io, Value& node) {
+  io.number(node.phase, static_cast<std::uint64_t>(NodePhase::registered));
+  io.fixed64(node.cluster);
+  io.fixed64(node.founding);
+  io.number(node.node);
+  io.text(node.name, StateLimits::name_bytes);
+  cluster::seat_fields(io, node.seat);
+  io.fixed64(node.registration.instance);
+  io.fixed64(node.registration.run);
+  io.number(node.registration.boot);
+  io.text(node.registration.host, StateLimits::host_bytes);
+  io.number(node.registration.http_port);
+  io.number(node.registration.peer_port);
+  cluster::features_fields(io, node.registration.features);
+  io.number(node.uptime_ms);
+  io.fixed64(node.settings_hash);
+  io.number(node.requires_all, 1);
+}
+
+template <class Io, class Value>
+void report_fields(Io& io, Value& report) {
+  description_fields(io, report.peer);
+  io.fixed64(report.hash_seed);
+  io.number(report.epoch);
+  io.number(report.unused, 1);
+  io.optional(report.record, [&io](auto& record) {
+    io.number(record.node);
+    io.number(record.fate, static_cast<std::uint64_t>(MemberFate::removed));
+    io.number(record.has_directory, 1);
+    io.number(record.same_directory, 1);
+    io.fixed64(record.run);
+    io.number(record.boot);
+    io.text(record.address.host, StateLimits::host_bytes);
+    io.number(record.address.port);
+  });
+  io.sequence(report.members, StateLimits::members, [&io](auto& member) {
+    io.number(member.node);
+    io.text(member.host, StateLimits::host_bytes);
+    io.number(member.port);
+  });
+  io.optional(report.other_run, [&io](auto& address) {
+    io.text(address.host, StateLimits::host_bytes);
+    io.number(address.port);
+  });
+}
+
+// Addresses end up in log lines and are dialled.
+bool has_valid_address(const NodeDescription& node) {
+  const cluster::Registration& own = node.registration;
+  return cluster::check_address(own.host, own.http_port, own.peer_port).has_value();
+}
+
+std::optional<NodeId> find_sender(const cluster::State& state, const NodeDescription& sender) {
+  if (const std::uint64_t instance = sender.registration.instance; instance != 0) {
+    if (const auto node = member_with_instance(state, instance)) return node;
+    for (const auto& [node, removed] : state.removed)
+      if (removed.instance == instance) return node;
+  }
+  if (sender.node == NodeId{}) return member_named(state, sender.name);
+  if (sender.cluster != state.cluster) return std::nullopt;
+  return sender.node;
+}
+
+std::optional<MemberRecord> record_of(const cluster::State& state, const NodeDescription& sender) {
+  const std::optional<NodeId> node = find_sender(state, sender);
+  if (!node) return std::nullopt;
+  MemberRecord record;
+  record.node = *node;
+  std::uint64_t instance = 0;
+  if (const cluster::Member* const known = member(state, *node)) {
+    instance = known->instance;
+    record.fate = known->lost ? MemberFate::lost : MemberFate::present;
+    record.run = known->run;
+    record.boot = known->boot;
+    record.address = {known->host, known->peer_port};
+  } else if (const auto removed = state.removed.find(*node); removed != state.removed.end()) {
+    instance = removed->second.instance;
+    record.fate = MemberFate::removed;
+  } else {
+    return std::nullopt;
+  }
+  record.has_directory = instance != 0;
+  record.same_directory = instance != 0 && instance == sender.registration.instance;
+  return record;
+}
+
+}  // namespace
+
+bool has_kind(const Message& message, BootstrapMessage kind) {
+  return message.kind == static_cast<std::uint16_t>(kind);
+}
+
+PeerReport make_report(NodeDescription self, const cluster::State* state,
+                       const NodeDescription& sender) {
+  PeerReport report;
+  report.peer = std::move(self);
+  if (report.peer.is_member()) report.peer.registration.instance = 0;
+  if (state == nullptr) return report;
+  report.hash_seed = state->hash_seed;
+  report.epoch = state->epoch;
+  report.unused = state->epoch == 1 && state->founding_id == 0;
+  report.record = record_of(*state, sender);
+  for (const auto& [node, member] : state->members)
+    if (!member.lost) report.members.push_back({node, member.host, member.peer_port});
+  return report;
+}
+
+PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescription& sender) {
+  PeerReport report;
+  report.from_roster = true;
+  report.peer.phase = NodePhase::registered;
+  report.peer.cluster = roster.cluster;
+  report.peer.node = roster.node;
+  // Such a peer never yields to another run, so it counts as the older one.
+  report.peer.uptime_ms = std::numeric_limits<std::uint64_t>::max();
+  report.hash_seed = roster.hash_seed;
+  report.epoch = 1;
+  report.unused = roster.begun.empty();
+  report.members = roster.members;
+  if (sender.cluster != roster.cluster || sender.node >= roster.next_node) return report;
+  MemberRecord& record = report.record.emplace();
+  record.node = sender.node;
+  record.has_directory = std::ranges::find(roster.begun, sender.node) != roster.begun.end();
+  const auto listed = std::ranges::find(roster.members, sender.node, &PeerAddress::node);
+  if (listed == roster.members.end())
+    record.fate = MemberFate::removed;
+  else
+    record.address = {listed->host, listed->port};
+  return report;
+}
+
+Message encode_probe(const NodeDescription& sender) {
+  Message message;
+  message.kind = static_cast<std::uint16_t>(BootstrapMessage::probe);
+  cluster::FieldWriter writer(message.meta);
+  description_fields(writer, sender);
+  return message;
+}
+
+Message encode_report(const PeerReport& report) {
+  Message message;
+  message.kind = static_cast<std::uint16_t>(BootstrapMessage::report);
+  cluster::FieldWriter writer(message.meta);
+  report_fields(writer, report);
+  return message;
+}
+
+Result<NodeDescription> decode_probe(const Message& message) {
+  NodeDescription sender;
+  cluster::FieldReader reader(message.meta);
+  description_fields(reader, sender);
+  if (!has_kind(message, BootstrapMessage::probe) || !reader.ok() || !has_valid_address(sender))
+    return Error{ErrorCode::corruption, "malformed probe"};
+  return sender;
+}
+
+Result<PeerReport> decode_report(const Message& message) {
+  PeerReport report;
+  cluster::FieldReader reader(message.meta);
+  report_fields(reader, report);
+  if (!has_kind(message, BootstrapMessage::report) || !reader.ok() ||
+      !has_valid_address(report.peer))
+    return Error{ErrorCode::corruption, "malformed response to a probe"};
+  return report;
+}
+
+std::string address_text(const Seed& address) {
+  const bool ipv6 = address.host.find(':') != std::string::npos;
+  return (ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
+}
+
+Seed address_of(const NodeDescription& node) {
+  return {node.registration.host, node.registration.peer_port};
+}
+
+void add_address(std::vector<Seed>& addresses, const Seed& address) {
+  if (std::ranges::find(addresses, address) == addresses.end()) addresses.push_back(address);
+}
+
+}  // namespace ouro::node

@@ -1,0 +1,120 @@
+#include "node/bootstrap/prober.hpp"
+
+#include "cluster/cluster_wire.hpp"
+#include "runtime/inbox.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr std::size_t concurrent_queries_max = 64;
+constexpr Duration busy_backoff_max = std::chrono::milliseconds(50);
+constexpr Duration resolve_timeout = std::chrono::seconds(2);
+/// Workers end by the deadline. This only bounds the wait if close() has dropped them.
+constexpr Duration worker_slack = std::chrono::seconds(1);
+
+}  // namespace
+
+struct Prober::Batch {
+  explicit Batch(Clock& clock) : finished(clock) {}
+
+  std::vector<Query> queries;
+  std::vector<std::optional<Message>> responses;
+  std::size_t next = 0;
+  Instant deadline;
+  Inbox<bool> finished;  // one message from each worker
+};
+
+Prober::Prober(Loop& loop, const NodeConfig& config)
+    : loop_(loop), config_(config), nursery_(loop.executor(), loop.clock()) {}
+
+Task<void> Prober::close() { return nursery_.close(); }
+
+// A peer accepts few unidentified connections at a time, and a large cluster probes all at once.
+Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadline) {
+  Clock& clock = loop_.clock();
+  while (clock.now() < deadline) {
+    Result<Message> response = co_await loop_.peers().introduce(
+        query.address.host, query.address.port, query.request, deadline);
+    if (response) co_return std::move(*response);
+    if (response.error().code != ErrorCode::busy) break;
+    const Duration backoff(loop_.random().below(busy_backoff_max.count()));
+    co_await sleep_until(clock, clock.now() + backoff);
+  }
+  co_return std::nullopt;
+}
+
+Task<void> Prober::work(std::shared_ptr<Batch> batch) {
+  while (batch->next < batch->queries.size()) {
+    const std::size_t index = batch->next++;
+    std::optional<Message> response = co_await send_one(batch->queries[index], batch->deadline);
+    batch->responses[index] = std::move(response);
+  }
+  batch->finished.send(true);
+}
+
+Task<std::vector<std::optional<Message>>> Prober::send(std::vector<Query> queries,
+                                                       Duration timeout) {
+  const auto batch = std::make_shared<Batch>(loop_.clock());
+  batch->responses.resize(queries.size());
+  batch->queries = std::move(queries);
+  batch->deadline = loop_.clock().now() + timeout;
+  const std::size_t workers = std::min(batch->queries.size(), concurrent_queries_max);
+  for (std::size_t i = 0; i < workers; ++i) nursery_.spawn(work(batch));
+  for (std::size_t i = 0; i < workers; ++i)
+    static_cast<void>(co_await batch->finished.next(batch->deadline + worker_slack));
+  co_return batch->responses;
+}
+
+Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDescription sender,
+                                            Duration timeout) {
+  std::vector<Query> probes;
+  probes.reserve(addresses.size());
+  for (const Seed& address : addresses) probes.push_back({address, encode_probe(sender)});
+  const auto responses = co_await send(std::move(probes), timeout);
+
+  // The sender's address makes the peer dial it there, which only an active node may cause.
+  std::optional<cluster::Register> asker;
+  if (sender.phase >= NodePhase::active) asker = {sender.node, sender.registration};
+  std::vector<PeerReport> reports;
+  std::vector<Query> fallback;
+  for (std::size_t i = 0; i < responses.size(); ++i) {
+    const std::optional<Message>& response = responses[i];
+    if (!response) continue;
+    Result<PeerReport> report = decode_report(*response);
+    if (!report) {
+      fallback.push_back({addresses[i], cluster::encode_roster_request(asker)});
+    } else if (report->peer.registration.run != sender.registration.run) {
+      report->place = addresses[i];
+      reports.push_back(std::move(*report));
+    }
+  }
+
+  const auto rosters = co_await send(fallback, timeout);
+  for (std::size_t i = 0; i < rosters.size(); ++i) {
+    const std::optional<Message>& response = rosters[i];
+    if (!response) continue;
+    const Result<cluster::Welcome> roster = cluster::decode_welcome(*response);
+    if (!roster) continue;
+    reports.push_back(report_from_roster(*roster, sender));
+    reports.back().place = fallback[i].address;
+  }
+  co_return reports;
+}
+
+Task<std::vector<Seed>> Prober::resolve_seeds() {
+  std::vector<Seed> addresses;
+  const Instant deadline = loop_.clock().now() + resolve_timeout;
+  for (const Seed& seed : config_.seeds) {
+    std::vector<std::string> hosts;
+    if (config_.resolve) hosts = co_await config_.resolve(seed.host, deadline);
+    if (hosts.size() < 2) hosts.assign(1, seed.host);
+    for (const std::string& host : hosts) add_address(addresses, {host, seed.port});
+  }
+  co_return addresses;
+}
+
+}  // namespace ouro::node

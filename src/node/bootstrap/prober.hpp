@@ -1,0 +1,48 @@
+// Sends requests to many addresses at once, without needing an identity.
+#pragma once
+
+#include "node/bootstrap/probe.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace ouro::node {
+
+/// For use on the control loop only. Await close() before destroying it.
+class Prober {
+ public:
+  struct Query {
+    Seed address;
+    Message request;
+  };
+
+  /// `loop` and `config` outlive it.
+  Prober(Loop& loop, const NodeConfig& config);
+
+  /// The response to each query, in order; nothing where none came within `timeout`.
+  Task<std::vector<std::optional<Message>>> send(std::vector<Query> queries, Duration timeout);
+
+  /// The reports of the processes at `addresses`, other than the sender's own. A peer that does not
+  /// know probes is asked for its roster, which may take another `timeout`.
+  Task<std::vector<PeerReport>> probe(std::vector<Seed> addresses, NodeDescription sender,
+                                      Duration timeout);
+
+  /// The configured seeds, with each DNS name replaced by all of its addresses.
+  Task<std::vector<Seed>> resolve_seeds();
+
+  Task<void> close();
+
+ private:
+  struct Batch;
+  Task<void> work(std::shared_ptr<Batch> batch);
+  Task<std::optional<Message>> send_one(const Query& query, Instant deadline);
+
+  Loop& loop_;
+  const NodeConfig& config_;
+  Nursery nursery_;
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Founding a cluster with real processes, and what their logs say while they wait."""
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+
+import cluster
+from cluster import START_SECONDS, Process, wait_until
+
+
+class Founding(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="ouro-test-"))
+        self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
+        self.nodes = [Process(f"n{i}", self.directory / f"n{i}") for i in (1, 2, 3)]
+        for node in self.nodes:
+            self.addCleanup(node.stop, signal.SIGKILL)
+        self.join = [word for node in self.nodes for word in ("--join", node.peer)]
+
+    @staticmethod
+    def launch(node, *flags):
+        """Starts the node without waiting until it serves."""
+        with open(node.log, "wb") as log:
+            node.process = subprocess.Popen([cluster.OURO, *node.arguments, *flags],
+                                            stdout=log, stderr=log)
+
+    @staticmethod
+    def expect_log(node, words):
+        wait_until(lambda: words in node.log.read_text(), START_SECONDS,
+                   f"{node.name} logs {words!r}")
+
+    @staticmethod
+    def founding_of(node):
+        wait_until(node.is_ready, START_SECONDS, f"{node.name} serves")
+        return node.node.ask("GET", "/v1/cluster").json()["founding"]
+
+    def use_file(self, settings=""):
+        text = '[cluster]\nid = "a1"\narcs = 16\n'
+        for number, node in enumerate(self.nodes, 1):
+            text += (f'[[node]]\nid = {number}\nname = "{node.name}"\nhost = "127.0.0.1"\n'
+                     f'http_port = {node.node.port}\npeer_port = {node.node.port + 1}\n')
+        for node in self.nodes:
+            path = self.directory / f"{node.name}.toml"
+            path.write_text(f'self = "{node.name}"\n{settings}{text}')
+            node.arguments = ["serve", "--config", str(path), "--data-dir", str(node.directory),
+                              "--loops", "2"]
+
+    def test_bootstrap_expect_waits_for_all_nodes_and_refuses_a_wiped_one(self):
+        flags = ["--bootstrap-expect", "3", *self.join]
+        first, second, third = self.nodes
+        self.launch(third, *flags)
+        self.launch(first, *flags)
+        self.expect_log(first, "2 of 3 founders respond")
+        self.assertEqual(third.stop(), 0)
+        self.launch(second, *flags)
+        self.launch(third, *flags)
+        self.assertEqual(len({self.founding_of(node) for node in self.nodes}), 1)
+        status = first.node.ask("GET", "/v1/cluster").json()
+        self.assertEqual([member["status"] for member in status["members"]], ["active"] * 3)
+        self.assertGreaterEqual(status["feature_level"], 2)
+
+        third.stop(signal.SIGKILL)
+        shutil.rmtree(third.directory)
+        self.launch(third, *flags)
+        self.assertEqual(third.process.wait(START_SECONDS), 1)
+        self.assertIn("ouro cluster replace", third.text())
+
+    def test_a_join_list_without_a_cluster_says_how_to_found_one(self):
+        self.launch(self.nodes[0], *self.join)
+        self.expect_log(self.nodes[0], "--bootstrap-expect N")
+
+    def test_bootstrap_expect_without_a_join_list_is_refused(self):
+        done = cluster.run_ouro(*self.nodes[0].arguments, "--bootstrap-expect", "3")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"--join", done.stderr)
+
+    def test_a_file_that_requires_all_founders_waits_for_them(self):
+        self.use_file("require_all_founders = true\n")
+        for node in self.nodes[:2]:
+            self.launch(node)
+        self.expect_log(self.nodes[0], "2 of 3 founders respond, and 3 are required")
+
+    def test_nodes_of_two_foundings_report_each_other(self):
+        self.use_file()
+        survivor, *wiped = self.nodes
+        for node in self.nodes:
+            self.launch(node)
+        (old,) = {self.founding_of(node) for node in self.nodes}
+        for node in self.nodes:
+            node.stop(signal.SIGKILL)
+        for node in wiped:
+            shutil.rmtree(node.directory)
+            self.launch(node)
+        self.assertNotIn(old, {self.founding_of(node) for node in wiped})
+        self.launch(survivor)
+        for node in self.nodes:
+            self.expect_log(node, "belongs to a separately founded cluster")
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,59 @@
+// Writes and deletes keys in a simulated cluster whose disks may be lost, and checks the outcome.
+#pragma once
+
+#include "tests/node/sim_cluster.hpp"
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// Remembers which cluster acknowledged each operation and on how many replicas, so that it can
+/// tell a write that lost all its copies from one that the database lost. Each key is written once
+/// and deleted at most once. All calls run the simulation until they are done.
+class WriteLedger {
+ public:
+  WriteLedger(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+
+  /// One write of a new key, or one delete, through the node on `machine`, which must be ready.
+  /// Returns whether it was acknowledged.
+  bool operate(NodeId machine);
+
+  /// The cluster is whole: every operation so far is on all replicas of its key.
+  void mark_replicated();
+
+  /// The disks of `nodes` are gone. Operations that may have had no other copy are not checked any
+  /// more. `view` places the keys.
+  void lose_disks(const std::set<NodeId>& nodes, const std::shared_ptr<const cluster::View>& view);
+
+  /// Reads the keys of the machine's cluster through it from `r` replicas, and describes each lost
+  /// write, undone delete and failed read.
+  std::vector<std::string> verify(NodeId machine, unsigned r);
+
+  /// The operations that verify() has checked.
+  std::size_t checked() const { return checked_; }
+
+ private:
+  enum class Expected : std::uint8_t { present, absent, either };
+  struct Entry {
+    std::string key;
+    std::string context;
+    std::uint64_t founding = 0;
+    Expected expected = Expected::present;
+    unsigned copies = 0;  // primaries that acknowledged the last operation
+    bool replicated = false;
+  };
+  bool write(NodeId machine);
+  bool remove(NodeId machine, Entry& entry);
+  std::uint64_t founding_of(NodeId machine);
+
+  SimCluster& cluster_;
+  SeededRandom random_;
+  std::vector<Entry> entries_;
+  std::size_t next_key_ = 0;
+  std::size_t checked_ = 0;
+};
+
+}  // namespace ouro::node

@@ -14,6 +14,7 @@
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
 #include "node/bootstrap/bootstrapper.hpp"
+#include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/readiness.hpp"
@@ -163,6 +164,7 @@ class Node::Impl {
                                          failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
+    administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
     const Result<unsigned> stored = co_await cut_arcs();
@@ -234,7 +236,7 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(config.transfer_bytes_per_second);
+    administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request};
@@ -248,6 +250,7 @@ class Node::Impl {
   }
 
   Status build_shards(kv::HomeMap map) {
+    time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -262,6 +265,7 @@ class Node::Impl {
                              readiness_,
                              config_.transfer_bytes_per_second,
                              *storage_.horizon,
+                             *time_,
                              hint_arrivals_,
                              config_.hints,
                              repair_limits(),
@@ -270,7 +274,7 @@ class Node::Impl {
                              config_.spans,
                              config_.slow_request};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
-      shards_.push_back(std::make_unique<Shard>(world_.loop(i), i, parts));
+      shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
       const Status loaded = shard->home.load();
       if (loaded) continue;
@@ -410,6 +414,7 @@ class Node::Impl {
   std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
+  std::optional<ClockMonitor> time_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop

@@ -72,7 +72,8 @@ Task<Result<cluster::Welcome>> join_through(Loop& loop, std::vector<Seed> member
 Task<Status> register_through(Loop& loop, std::vector<PeerAddress> members,
                               const NodeConfig& config, cluster::Identity identity,
                               std::uint64_t run) {
-  const cluster::Register wish{identity.node, registration_of(config, identity, run)};
+  const cluster::Register wish{identity.node, registration_of(config, identity, run),
+                               identity.earlier_boots};
   const Message request = own_request(cluster::MessageKind::relay, wish, loop.clock());
   Error failure{ErrorCode::unreachable, "no member is known"};
   for (const PeerAddress& member : members) {
@@ -89,9 +90,13 @@ Task<Status> register_through(Loop& loop, std::vector<PeerAddress> members,
 
 Result<cluster::Identity> resume_identity(World& world, Storage& storage,
                                           const NodeConfig& config) {
-  static_cast<void>(world);
+  const auto stored = cluster::read_identity(*storage.meta, system_table);
+  if (!stored) return stored.error();
+  // A cluster has a founding id from feature level 2 on, which timed boot numbers need.
+  std::optional<std::uint64_t> wall;
+  if (*stored && (*stored)->founding != 0) wall = world.control().clock().wall();
   const std::uint64_t cluster = config.founding ? config.founding->cluster : 0;
-  const auto identity = cluster::begin_run(*storage.meta, system_table, cluster, config.self);
+  const auto identity = cluster::begin_run(*storage.meta, system_table, cluster, config.self, wall);
   if (!identity) return identity.error();
   const Status claimed = check_claim(*storage.data, kv::clocks_table, *identity);
   if (!claimed) return claimed.error();

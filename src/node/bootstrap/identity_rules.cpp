@@ -1,5 +1,7 @@
 #include "node/bootstrap/identity_rules.hpp"
 
+#include "cluster/state/boot_numbers.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,12 +29,14 @@ std::optional<StopReason> stop_if_expelled(const MemberRecord& record, const See
 
 std::optional<StopReason> stop_if_superseded(const cluster::Identity& own, std::uint64_t run,
                                              const MemberRecord& record) {
-  if (record.run == 0 || record.run == run || record.boot < own.boot) return std::nullopt;
+  if (record.run == 0 || record.run == run ||
+      !cluster::is_superseded(record.boot, own.boot, own.earlier_boots))
+    return std::nullopt;
   const std::string text = fmt::format(
       "node {} is registered with boot {} at {}, which this data directory does not know: the "
       "directory is a copy or was restored. Stop one of the two; a copy must join with an empty "
-      "--data-dir",
-      to_integer(own.node), record.boot, address_text(record.address));
+      "--data-dir. {}",
+      to_integer(own.node), record.boot, address_text(record.address), cluster::restore_advice);
   return StopReason{{ErrorCode::denied, text}, true};
 }
 

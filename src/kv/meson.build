@@ -137,14 +137,20 @@ kv_sources = files(
   'wire/wire.cpp',
   'wire/wire_parts.cpp',
   'flow/turns.cpp',
+  'flow/write_throttle.cpp',
   'coordinator/write_many.cpp',
   'coordinator/write_parts.cpp',
   'coordinator/write_path.cpp',
   'model/write_quorum.cpp',
   'coordinator/write_terms.cpp',
+  'feed/cursor_arcs.cpp',
+  'feed/cursor_issuer.cpp',
   'model/clock_survey.cpp',
   'model/cluster_clock.cpp',
   'model/time_estimate.cpp',
+  'repair/range_rebuild.cpp',
+  'repair/rebuild_marker.cpp',
+  'storage/rebuild_gate.cpp',
 )
 
 kv = declare_dependency(

@@ -1,6 +1,8 @@
 #include "node/join.hpp"
 
 #include "cluster/state/feature_level.hpp"
+#include "cluster/state/rules.hpp"
+#include "cluster/state/state_view.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/bootstrap/probe.hpp"
 #include "runtime/coroutine.hpp"
@@ -22,6 +24,38 @@ Message own_request(cluster::MessageKind kind, cluster::CommandBody body, const 
 }
 
 }  // namespace
+
+Status settle_founding(NodeConfig& config, const Storage& storage) {
+  if (!config.founding || config.founding->cluster != 0) return {};
+  const auto known = cluster::read_identity(*storage.meta, system_table);
+  if (!known) return known.error();
+  if (!*known || (*known)->node == config.self) return {};
+  config.founding.reset();
+  config.self = NodeId{};
+  return {};
+}
+
+Status check_config(const NodeConfig& config, const Storage& storage) {
+  const auto known = cluster::read_identity(*storage.meta, system_table);
+  if (!known) return known.error();
+  if (config.founding) {
+    cluster::Settings settings = *config.founding;
+    if (settings.cluster == 0) settings.cluster = 1;  // drawn or read later
+    const Result<cluster::State> state = cluster::found(settings);
+    if (!state) return state.error();
+    if (member(*state, config.self) == nullptr)
+      return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
+  } else if (!*known && config.bootstrap_expect > 0) {
+    if (!config.name.empty())
+      if (Status named = cluster::check_node_name(config.name); !named) return named;
+    if (Status seated = cluster::check_seat({config.zone, config.weight}); !seated) return seated;
+    return cluster::check_address(config.host, config.http_port, config.peer_port);
+  } else if (!*known && config.seeds.empty()) {
+    return Error{ErrorCode::invalid_argument,
+                 "the data directory is empty: name a member to --join, or found a cluster"};
+  }
+  return {};
+}
 
 bool is_refusal(ErrorCode code) {
   return code == ErrorCode::invalid_argument || code == ErrorCode::not_found ||

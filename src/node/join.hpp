@@ -13,6 +13,12 @@
 
 namespace ouro::node {
 
+/// What an empty directory would found by default does not count for one that joined a cluster.
+Status settle_founding(NodeConfig& config, const Storage& storage);
+
+/// What must be right before anything is begun, so that the user hears of it at once.
+Status check_config(const NodeConfig& config, const Storage& storage);
+
 /// Begins a run of a directory that has an identity: makes a new boot number durable. Errors of
 /// cluster/state/identity.hpp.
 Result<cluster::Identity> resume_identity(World& world, Storage& storage, const NodeConfig& config);

@@ -6,9 +6,9 @@
 #include "api/monitoring/documents/arcs_json.hpp"
 #include "api/monitoring/documents/log_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
-#include "cluster/state/rules.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
+#include "kv/flow/write_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
@@ -17,11 +17,13 @@
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
+#include "node/memory_plan.hpp"
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -40,40 +42,6 @@ constexpr Duration poll_again = 5ms;
 constexpr Duration settling_time = 200ms;
 constexpr Duration settling_max = 2s;
 
-// What an empty directory would found by default does not count for one that joined a cluster.
-Status settle_founding(NodeConfig& config, const Storage& storage) {
-  if (!config.founding || config.founding->cluster != 0) return {};
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (!*known || (*known)->node == config.self) return {};
-  config.founding.reset();
-  config.self = NodeId{};
-  return {};
-}
-
-// What must be right before anything is begun, so that the user hears of it at once.
-Status check_config(const NodeConfig& config, const Storage& storage) {
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (config.founding) {
-    cluster::Settings settings = *config.founding;
-    if (settings.cluster == 0) settings.cluster = 1;  // drawn or read later
-    const Result<cluster::State> state = cluster::found(settings);
-    if (!state) return state.error();
-    if (member(*state, config.self) == nullptr)
-      return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
-  } else if (!*known && config.bootstrap_expect > 0) {
-    if (!config.name.empty())
-      if (Status named = cluster::check_node_name(config.name); !named) return named;
-    if (Status seated = cluster::check_seat({config.zone, config.weight}); !seated) return seated;
-    return cluster::check_address(config.host, config.http_port, config.peer_port);
-  } else if (!*known && config.seeds.empty()) {
-    return Error{ErrorCode::invalid_argument,
-                 "the data directory is empty: name a member to --join, or found a cluster"};
-  }
-  return {};
-}
-
 }  // namespace
 
 class Node::Impl {
@@ -85,6 +53,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
+        supervisor_(world.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -97,6 +66,7 @@ class Node::Impl {
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
+    storage_.upkeep_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -112,6 +82,13 @@ class Node::Impl {
 
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
+
+  Task<void> interrupt_requests() {
+    for (const auto& shard : shards_) {
+      Task<void> interrupted = on_executor(shard->loop.executor(), shard->interrupt_requests());
+      co_await std::move(interrupted);
+    }
+  }
 
   Task<void> close() { return on_executor(world_.control().executor(), close_here()); }
 
@@ -184,6 +161,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
+    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
+      co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -239,7 +218,7 @@ class Node::Impl {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request};
+                             config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -272,7 +251,10 @@ class Node::Impl {
                              config_.http_names,
                              {},
                              config_.spans,
-                             config_.slow_request};
+                             config_.slow_request,
+                             config_.query_plus_literal,
+                             &write_throttle_,
+                             memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -313,6 +295,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    supervisor_.provide(documents);
   }
 
   static Task<std::string> tell_log(api::DocumentRequest request) {
@@ -358,6 +341,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
@@ -383,12 +367,15 @@ class Node::Impl {
 
   Task<void> retire_here() {
     readiness_.retire();
+    supervisor_.retire();
     if (control_) co_await control_->hand_over();
   }
 
   Task<void> close_here() {
     closing_ = true;
+    supervisor_.retire();
     co_await nursery_.close();
+    co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -409,6 +396,8 @@ class Node::Impl {
   kv::LocalReader reader_;
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
+  const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
+  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
@@ -422,6 +411,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;
@@ -447,6 +437,7 @@ Task<Status> Node::ready() { return impl_->ready(); }
 Task<void> Node::change(NodeConfig config) { return impl_->change(std::move(config)); }
 Task<void> Node::retire() { return impl_->retire(); }
 bool Node::is_retired() const { return impl_->is_retired(); }
+Task<void> Node::interrupt_requests() { return impl_->interrupt_requests(); }
 Task<void> Node::close() { return impl_->close(); }
 const cluster::Identity& Node::identity() const { return impl_->identity(); }
 const cluster::Metadata& Node::metadata() const { return impl_->metadata(); }

@@ -226,6 +226,12 @@ Json change_entry(const ClusterLook& look) {
           {"waits_for", waits_entry(look, lists)}};
 }
 
+std::size_t buckets_with_n(const State& state, unsigned n) {
+  return static_cast<std::size_t>(std::ranges::count_if(state.buckets, [n](const auto& entry) {
+    return !entry.second.dropped && entry.second.properties.n == n;
+  }));
+}
+
 Json audit_entry(const State& state) {
   Json list = Json::array();
   const std::size_t skipped = state.audit.size() - std::min(state.audit.size(), audit_shown);
@@ -360,19 +366,20 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
   Json removed = Json::array();
   for (const auto& [id, gone] : state.removed)
     removed.push_back({{"id", to_integer(id)}, {"name", gone.name}, {"epoch", gone.removed}});
-  return dump_json(
-      Json{{"cluster", hex16(state.cluster)},
-           {"founding", state.founding_id != 0 ? Json(hex16(state.founding_id)) : Json()},
-           {"epoch", state.epoch},
-           {"as_of", rfc3339(look.wall)},
-           {"self", node_name(state, look.self)},
-           {"feature_level", state.feature_level},
-           {"members", std::move(members)},
-           {"removed", std::move(removed)},
-           {"metadata", group_entry(look)},
-           {"staged", actions_entry(state, state.staged)},
-           {"change", change_entry(look)},
-           {"audit", audit_entry(state)}});
+  const Json founding = state.founding_id != 0 ? Json(hex16(state.founding_id)) : Json();
+  return dump_json(Json{{"cluster", hex16(state.cluster)},
+                        {"founding", founding},
+                        {"epoch", state.epoch},
+                        {"as_of", rfc3339(look.wall)},
+                        {"self", node_name(state, look.self)},
+                        {"feature_level", state.feature_level},
+                        {"members", std::move(members)},
+                        {"removed", std::move(removed)},
+                        {"metadata", group_entry(look)},
+                        {"staged", actions_entry(state, state.staged)},
+                        {"change", change_entry(look)},
+                        {"audit", audit_entry(state)},
+                        {"audit_truncated", state.audit.size() > audit_shown}});
 }
 
 std::string plan_json(const State& state, const cluster::TopologyPlan& plan) {
@@ -420,6 +427,7 @@ std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
     by_n.push_back({{"n", outage.n},
                     {"defaults", outage.defaults},
                     {"buckets", outage.buckets},
+                    {"buckets_truncated", outage.buckets.size() < buckets_with_n(state, outage.n)},
                     {"weakened", outage.weakened},
                     {"no_reads", outage.no_reads},
                     {"no_writes", outage.no_writes},

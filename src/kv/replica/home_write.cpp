@@ -101,6 +101,8 @@ Task<Result<Coordinated>> HomeStore::coordinate(LocalWrite write) {
 /// Decides over the newest state of a key that is loaded. Until the changes are committed nothing
 /// may be awaited, so that the state cannot change under the decision.
 Result<Coordinated> HomeStore::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
+  if (const Status whole = parts_.reader.rebuilding().check(write.arc); !whole)
+    return whole.error();
   if (const Status in = admit(write.arc, write.epoch); !in) return in.error();
   if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
   const TimeSpan time = time_of(write);
@@ -164,7 +166,8 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
         !room)
       return room;
     draft.learned.push_back(result.dot);
-    ++arc.counter;  // even if the commit is refused: a counter is never used twice
+    draft.minted = result.dot;
+    ++arc.counter;
     note_minted(arc, result.dot, write.data_key);
   }
 

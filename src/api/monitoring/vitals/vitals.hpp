@@ -4,6 +4,7 @@
 #include "api/http/node_fault.hpp"
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/readings.hpp"
+#include "api/monitoring/vitals/storage_report.hpp"
 #include "runtime/resources.hpp"
 
 #include <cstddef>
@@ -39,7 +40,8 @@ struct Vitals {
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
   std::vector<NodeFault> faults;
-  Row row;  ///< The same for the history and its charts.
+  StorageReport storage;  ///< Causes and remedies.
+  Row row;                ///< The same for the history and its charts.
 };
 
 }  // namespace ouro::api

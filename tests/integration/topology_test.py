@@ -105,7 +105,7 @@ class RefusalTest(cluster.ClusterTest):
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.addCleanup(process.stdout.close)
         text = b""
-        while b"nobody let this node in yet" not in text:
+        while b"no member has admitted this node" not in text:
             text += process.stdout.readline()
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(30), 0, process.stdout.read())

@@ -83,8 +83,15 @@ Status DbImpl::install(const VersionEdit& edit, const Generation* flushed) {
     if (Status synced = files_.sync_directory(options_.directory); !synced)
       return give_up(synced.error());
   const auto added = open_tables(store_, edit);
-  if (!added) return give_up(added.error());
   const auto before = state();
+  if (!added) {
+    // A file that only changes its level is opened again, and may have rotted since.
+    for (const FileMeta& meta : edit.added)
+      if (const TableFile moved = before->version->find(meta.number);
+          moved && indicates_damage(added.error()))
+        moved->mark_damaged();
+    return give_up(added.error());
+  }
   auto version = before->version->apply(edit, *added);
   if (!version) return give_up(version.error());
 

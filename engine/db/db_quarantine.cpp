@@ -74,8 +74,7 @@ Result<Damage> DbImpl::assess(std::uint64_t number) {
 Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
   std::unique_lock lock(compaction_mutex_);
   const CompactionHold hold(*this);
-  while (compaction_)
-    if (Status ended = end_compaction(lock); !ended) return ended;
+  if (Status ended = end_compaction(lock); !ended) return ended;
   const TableFile file = state()->version->find(damage.file);
   if (!file) return {};
   if (Status kept = link_into_quarantine(files_, file->path()); !kept) return kept;

@@ -89,7 +89,10 @@ Result<TableId> DbImpl::disk_id(TableId table) const {
 // A job that runs is brought to its end: dropping one range after the other must not starve
 // compaction. One that fails is given up, for what it cannot read may be what is to be dropped.
 Status DbImpl::end_compaction(std::unique_lock<std::mutex>& lock) {
-  if (Status finished = finish_running_compaction(lock); !finished) note_background_error(finished);
+  // Another holder may begin the next one while this waits.
+  while (compaction_)
+    if (Status finished = finish_running_compaction(lock); !finished)
+      note_background_error(finished);
   return failed() ? Status(closed()) : Status();
 }
 

@@ -127,10 +127,7 @@ Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& op
 Result<std::uint64_t> DbImpl::rewrite_without_garbage(std::uint64_t number) {
   std::unique_lock lock(compaction_mutex_);
   const CompactionHold hold(*this);
-  // Another holder may start a compaction while this one waits for the last.
-  while (compaction_)
-    if (Status ended = end_compaction(lock); !ended) return ended.error();
-  if (failed()) return closed();
+  if (Status ended = end_compaction(lock); !ended) return ended.error();
   const auto version = state()->version;
   const TableFile file = version->find(number);
   if (!file) return std::uint64_t{0};

@@ -133,6 +133,7 @@ class Node::Impl {
 
  private:
   Task<void> live() {
+    supervisor_.start();
     Status begun = co_await begin();
     // What a database says that has failed. To others it means that this node left as it was asked.
     if (!begun && !closing_ && begun.error().code == ErrorCode::closed)
@@ -181,8 +182,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
-    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
-      co_return loaded;
+    const Status loaded = supervisor_.load(node, reader_.rebuilding(), identity_->instance);
+    if (!loaded) co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -197,6 +198,7 @@ class Node::Impl {
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
     begin_scrub();
+    supervisor_.start_upkeep();
     co_return Status();
   }
 

@@ -30,6 +30,13 @@ std::unique_ptr<Lane> make_read_lanes(World& world) {
   return std::make_unique<LanePool>(std::move(lanes));
 }
 
+/// Deletes also put rows: clocks, the dot log, names, and records without a live value.
+bool is_written_by_deletes(engine::TableId table, std::string_view value) {
+  if (table != kv::data_table) return table != kv::hints_table;
+  const Result<kv::Object> object = kv::decode_record(SharedBytes(nullptr, value));
+  return object && std::ranges::all_of(object->live, &kv::Sibling::removed);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::string& directory,
@@ -87,6 +94,10 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
   };
   if (const Status opened = open_or_repair(storage, files, config, open); !opened)
     return opened.error();
+  // Raft repeats a failed commit and lets another node lead. The home loops count on every commit
+  // that was queued.
+  engine::maintenance(*storage.meta).manage({});
+  engine::maintenance(*storage.data).manage({true, is_written_by_deletes});
   return storage;
 }
 

@@ -31,4 +31,6 @@ suites += {'node': [
     'write_terms_test.cpp',
     'clock_log_test.cpp',
     'clock_sim_test.cpp',
+    'resource_faults_test.cpp',
+    'storage_upkeep_test.cpp',
   ), [sim_cluster, json]]}

@@ -1,6 +1,8 @@
 #include "node/upkeep/corruption_repair.hpp"
 
+#include "cluster/state/identity.hpp"
 #include "kv/flow/on_lane.hpp"
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <fmt/format.h>
@@ -29,8 +31,10 @@ api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
 
 }  // namespace
 
-CorruptionRepair::CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts)
+CorruptionRepair::CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts,
+                                   std::uint64_t instance)
     : loop_(loop),
+      instance_(instance),
       parts_(parts),
       rebuild_(std::move(parts)),
       timer_(loop.clock().make_timer()),
@@ -73,6 +77,15 @@ Task<void> CorruptionRepair::repair_files() {
   obstacle_ = std::move(obstacle);
 }
 
+// The row that ties the data database to the node's identity may be in the lost blocks, and the
+// node does not start without it.
+Task<Status> CorruptionRepair::renew_claim() {
+  auto work = [&db = parts_.node.db, instance = instance_] {
+    return cluster::write_claim(db, kv::clocks_table, instance);
+  };
+  return kv::on_lane<void>(parts_.lane, work);
+}
+
 Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
   if (!assessed_.contains(file.number)) {
     auto work = [&db = parts_.node.db, number = file.number] {
@@ -85,7 +98,9 @@ Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
     assessed_.emplace(file.number, std::move(*damage));
   }
   const engine::Damage damage = assessed_.at(file.number);
-  const Status done = co_await rebuild_.quarantine(damage);
+  Status done;
+  if (damage.lost && damage.table == kv::clocks_table) done = co_await renew_claim();
+  if (done) done = co_await rebuild_.quarantine(damage);
   if (done || done.error().code == ErrorCode::corruption) assessed_.erase(file.number);
   if (done)
     spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,

@@ -17,7 +17,8 @@ namespace ouro::node {
 /// Drives kv::RangeRebuild. For use on the control loop only. Borrows its parts.
 class CorruptionRepair {
  public:
-  CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts);
+  /// `instance` is that of the node's identity.
+  CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts, std::uint64_t instance);
 
   /// Call before the node serves.
   Status load() { return rebuild_.load(); }
@@ -33,8 +34,10 @@ class CorruptionRepair {
   Task<void> run();
   Task<void> repair_files();
   Task<Status> repair(engine::DamagedFile file);
+  Task<Status> renew_claim();
 
   Loop& loop_;
+  std::uint64_t instance_;
   kv::RangeRebuild::Parts parts_;
   kv::RangeRebuild rebuild_;
   std::map<std::uint64_t, engine::Damage> assessed_;  // of files that wait for replicas

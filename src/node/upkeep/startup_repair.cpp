@@ -1,7 +1,9 @@
 #include "node/upkeep/startup_repair.hpp"
 
+#include "cluster/state/identity.hpp"
 #include "cluster/state/state_view.hpp"
 #include "engine/offline/repair.hpp"
+#include "kv/repair/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/recovery.hpp"
 #include "node/repaired_meta.hpp"
@@ -98,6 +100,17 @@ bool all_arcs_have_other_replicas(engine::Db& meta) {
   return true;
 }
 
+// A repair may lose the row that ties the data database to the node's identity. Restoring it is
+// safe, because a repaired database is rebuilt from other replicas anyway.
+Status restore_claim(const Storage& storage, FileSystem& files, const std::string& directory) {
+  if (const auto repairs = kv::hash_of_lost(files, directory); !repairs || *repairs == 0) return {};
+  const auto identity = cluster::read_identity(*storage.meta, system_table);
+  if (!identity) return identity.error();
+  if (!*identity) return {};
+  const auto claimed = cluster::claim(*storage.data, kv::clocks_table, (*identity)->instance);
+  return claimed ? Status() : Status(claimed.error());
+}
+
 }  // namespace
 
 Status open_or_repair(Storage& storage, FileSystem& files, const NodeConfig& config,
@@ -115,7 +128,7 @@ Status open_or_repair(Storage& storage, FileSystem& files, const NodeConfig& con
   auto data_db = open_repairing(files, data);
   if (!data_db) return data_db.error();
   storage.data = std::move(*data_db);
-  return {};
+  return restore_claim(storage, files, data.directory);
 }
 
 }  // namespace ouro::node

@@ -64,9 +64,11 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
 
 void StorageSupervisor::start() { nursery_.spawn(run()); }
 
-Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate) {
+Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
+                               std::uint64_t instance) {
   repair_.emplace(
-      loop_, kv::RangeRebuild::Parts{std::move(node), gate, loop_.peers(), *storage_.upkeep_lane});
+      loop_, kv::RangeRebuild::Parts{std::move(node), gate, loop_.peers(), *storage_.upkeep_lane},
+      instance);
   return repair_->load();
 }
 

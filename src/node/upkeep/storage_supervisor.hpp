@@ -12,6 +12,7 @@
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,7 +27,7 @@ class StorageSupervisor {
   /// Resumes suspended writes from now on. Call before the node's first asynchronous commit.
   void start();
   /// Restores an unfinished rebuild. Call before the node serves.
-  Status load(kv::RepairedNode node, kv::RebuildGate& gate);
+  Status load(kv::RepairedNode node, kv::RebuildGate& gate, std::uint64_t instance);
   /// Begins to reclaim space and to repair corruption. Call once the node answers its peers.
   void start_upkeep();
   /// Serves the documents "compact" and "compaction".

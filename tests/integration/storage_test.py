@@ -1,0 +1,63 @@
+"""A real node frees space on demand, and outlives a shortage of file descriptors."""
+import json
+import os
+import pathlib
+import resource
+import tempfile
+import unittest
+
+from cluster import Process, run_ouro, wait_until
+
+
+class StorageTest(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.server = Process("n1", pathlib.Path(directory.name) / "n1")
+        self.addCleanup(self.server.stop)
+        self.server.start("--memtable-mib", "1")
+        self.node = self.server.node
+
+    def test_node_compact_frees_the_space_of_deleted_values(self):
+        kept = os.urandom(100_000)
+        for number in range(40):
+            self.assertEqual(self.node.put(number, os.urandom(100_000) if number else kept).status, 201)
+        for number in range(1, 40):
+            self.assertEqual(self.node.delete(number).status, 204)
+        url = f"http://127.0.0.1:{self.node.port}"
+        compacted = run_ouro("node", "compact", "--json", "--node", url)
+        self.assertEqual(compacted.returncode, 0, compacted.stderr)
+        status, = json.loads(compacted.stdout)["nodes"]
+        self.assertEqual(status["state"], "done")
+        self.assertLess(status["table_bytes"], 150_000)
+        self.assertEqual(self.node.get(0).body, kept)
+        self.assertIn(b"done", run_ouro("node", "compact", "n1", "--node", url).stdout)
+        self.assertNotEqual(run_ouro("node", "compact", "n9", "--node", url).returncode, 0)
+        self.assertEqual(self.node.ask("POST", "/v1/compact").status, 200)
+        self.assertEqual(self.node.ask("GET", "/v1/compaction").status, 200)
+
+    def test_writes_resume_when_file_descriptors_are_available_again(self):
+        self.assertEqual(self.node.put("first", "v").status, 201)
+        pid = self.server.process.pid
+        limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        written = {}
+        for number in range(100):
+            value = os.urandom(100_000)
+            if self.node.put(number, value).status != 201:
+                break
+            written[number] = value
+        self.assertLess(len(written), 100)
+        wait_until(lambda: b"file descriptors" in self.node.ask("GET", "/readyz").body, 30, "the cause in /readyz")
+        wait_until(lambda: "Too many open files" in self.server.text(), 30, "the cause in the log")
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+        wait_until(self.server.is_ready, 30, "the node is ready again")
+        self.assertEqual(self.node.put("after", "v").status, 201)
+        self.server.stop()
+        self.server.start()
+        for number, value in written.items():
+            self.assertEqual(self.node.get(number).body, value)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,86 @@
+// Fills, corrupts and inspects the disk of a simulated node.
+#pragma once
+
+#include "sim/run.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/support/catch.hpp"
+
+#include <cstdint>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::node {
+
+struct DiskProbe {
+  static constexpr const char* data = "/data0/data";
+  static constexpr const char* meta = "/data0/meta";
+
+  sim::FileSystem& disk() const { return cluster.machine(node).disk(); }
+
+  /// Paths in `directory` that end in `suffix`.
+  std::vector<std::string> files(const std::string& directory, std::string_view suffix) const {
+    std::vector<std::string> paths;
+    const auto names = disk().list(directory);
+    REQUIRE(names);
+    for (const std::string& name : *names)
+      if (name.ends_with(suffix)) paths.push_back(directory + "/" + name);
+    return paths;
+  }
+
+  std::uint64_t data_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const char* suffix : {".sst", ".wal"})
+      for (const std::string& path : files(data, suffix)) bytes += *disk().file_size(path);
+    return bytes;
+  }
+
+  void leave_free(std::uint64_t bytes) const {
+    constexpr std::uint64_t large = std::uint64_t{1} << 40;
+    disk().set_capacity(large);
+    disk().set_capacity(large - *disk().free_space("/") + bytes);
+  }
+
+  HttpResponse ask(std::string_view target, HttpMethod method = HttpMethod::get) const {
+    sim::SimWorld& world = cluster.machine(node).world();
+    HttpRequest request;
+    request.head.method = method;
+    request.head.target = target;
+    request.received = world.loop(0).clock().now();
+    auto response = sim::run(cluster.scheduler(), world.life(),
+                             cluster.node(node).http(0).answer(request), std::chrono::seconds(30));
+    REQUIRE(response.has_value());
+    return *std::move(response);
+  }
+
+  bool says(std::string_view target, std::string_view text) const {
+    return ask(target).body.view().find(text) != std::string_view::npos;
+  }
+
+  /// The first sample whose line begins with `name`.
+  double metric(const std::string& name) const {
+    const std::string text(ask("/metrics").body.view());
+    const std::size_t line = text.find("\nouro_storage_" + name);
+    REQUIRE(line != std::string::npos);
+    return std::strtod(text.c_str() + text.find(' ', line), nullptr);
+  }
+
+  /// Ready, with nothing corrupt and nothing being rebuilt.
+  bool is_sound() const {
+    return ask("/readyz").status == 200 && metric("corrupt_files") == 0 &&
+           metric("rebuilding_ratio") == 0;
+  }
+
+  /// Compacts all nodes, which reads every block. False if that does not end.
+  bool compact_all() const {
+    REQUIRE(ask("/v1/compact", HttpMethod::post).status == 200);
+    return cluster.wait(std::chrono::minutes(1),
+                        [&] { return !says("/v1/compaction", "running"); });
+  }
+
+  SimCluster& cluster;
+  NodeId node;
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,351 @@
+// A node recovers from a full disk and from corruption by itself, and says what is wrong meanwhile.
+#include "base/coding.hpp"
+#include "engine/offline/repair.hpp"
+#include "kv/repair/rebuild_marker.hpp"
+#include "kv/storage/rebuild_gate.hpp"
+#include "kv/storage/tables.hpp"
+#include "node/upkeep/reclaim_policy.hpp"
+#include "tests/node/disk_probe.hpp"
+
+#include <algorithm>
+#include <map>
+#include <stdexcept>
+#include <string>
+
+namespace ouro::node::storage_upkeep_test {
+
+using namespace std::chrono_literals;
+
+constexpr NodeId n1{1}, n2{2}, n3{3};
+
+struct Nodes {
+  explicit Nodes(unsigned count) : cluster(7, {.nodes = count, .n = count, .loops = 2}) {
+    REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == count; }));
+  }
+
+  template <class T>
+  T run(Task<std::optional<T>> task) {
+    auto outcome = sim::run(cluster.scheduler(), sim::outside, std::move(task), 10s);
+    REQUIRE((outcome && *outcome));
+    return std::move(**outcome);
+  }
+  bool put(const std::string& key) {
+    std::string value;
+    while (value.size() < 2000) put_fixed(value, random.next());
+    const bool written = run(cluster.put(n1, {"b", key}, value, std::nullopt, 3s)).has_value();
+    if (written) model[key] = value;
+    return written;
+  }
+  void fill(int count) {
+    for (int i = 0; i < count; ++i) REQUIRE(put(std::to_string(i)));
+    pass(1s);
+  }
+  void remove(const std::string& key) {
+    REQUIRE(run(cluster.remove(n1, {"b", key}, std::nullopt, 3s)).has_value());
+    model[key] = "absent";
+  }
+  std::string get(NodeId at, const std::string& key, unsigned r) {
+    const auto found = run(cluster.get(at, {"b", key}, r, 3s));
+    if (!found) return "failed: " + found.error().detail;
+    return found->values.empty() ? "absent" : std::string(found->values[0].value.view());
+  }
+  /// Keys for which a read gives something else than was written.
+  std::size_t wrong(NodeId at, unsigned r) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        model, [&](const auto& entry) { return get(at, entry.first, r) != entry.second; }));
+  }
+  void pass(Duration time) { cluster.scheduler().run_for(time); }
+  void start(NodeId node) {
+    cluster.start(node);
+    const bool ready = cluster.wait(60s, [&] { return cluster.ready(node); });
+    INFO((cluster.failure(node) ? cluster.failure(node)->message : ""));
+    REQUIRE(ready);
+  }
+  /// Stops n1 with all of its data in table files.
+  void stop_flushed() {
+    cluster.kill(n1);
+    cluster.offline_data(n1, [](engine::Db& db, const std::string&) { REQUIRE(db.flush_sync()); });
+  }
+  /// Flips a byte wherever a file of n1 contains `text`.
+  void corrupt(const std::string& directory, std::string_view suffix, const std::string& text) {
+    int places = 0;
+    for (const std::string& path : first.files(directory, suffix))
+      if (const std::size_t at = first.disk().bytes(path).find(text); at != std::string::npos) {
+        first.disk().flip(path, at);
+        ++places;
+      }
+    REQUIRE(places > 0);
+  }
+  void corrupt_value(const std::string& key, std::string_view suffix = ".sst") {
+    corrupt(DiskProbe::data, suffix, model.at(key).substr(100, 16));
+  }
+  /// Flips the first data block of each of n1's files of a table.
+  void corrupt_table(const std::string& name) {
+    int files = 0;
+    for (const std::string& path : first.files(DiskProbe::data, ".sst"))
+      if (first.disk().bytes(path).find(name) != std::string::npos) {
+        first.disk().flip(path, 80);
+        ++files;
+      }
+    REQUIRE(files > 0);
+  }
+  bool heals() {
+    return cluster.wait(90s,
+                        [&] { return first.metric("quarantined_files") > 0 && first.is_sound(); });
+  }
+
+  SimCluster cluster;
+  DiskProbe first{cluster, n1};
+  SeededRandom random{3};
+  std::map<std::string, std::string> model;
+};
+
+TEST_CASE("a node names a full disk as the cause, and resumes when it is freed", "[upkeep]") {
+  Nodes t(1);
+  t.fill(3);
+  t.first.leave_free(0);
+  CHECK_FALSE(t.put("interrupted"));
+  t.pass(3s);
+  CHECK(t.first.ask("/readyz").status == 503);
+  CHECK(t.first.says("/readyz", "disk is full"));
+  CHECK(t.first.says("/v1/overview", "free or add disk space"));
+  CHECK(t.first.metric(R"(writes_blocked{db="data",cause="disk_full"})") == 1);
+  t.first.disk().set_capacity(UINT64_MAX);
+  t.pass(3s);
+  CHECK(t.first.is_sound());
+  CHECK(t.put("after"));
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("a node with suspended writes can shut down", "[upkeep]") {
+  Nodes t(1);
+  t.first.leave_free(0);
+  CHECK_FALSE(t.put("interrupted"));
+  CHECK(sim::run(t.cluster.scheduler(), t.cluster.machine(n1).world().life(),
+                 t.cluster.node(n1).close(), 30s));
+}
+
+TEST_CASE("deletes are the way out of a full disk", "[upkeep]") {
+  Nodes t(1);
+  t.first.leave_free(500'000);
+  int count = 0;
+  while (t.put(std::to_string(count))) ++count;
+  t.pass(5s);
+  while (t.put(std::to_string(count))) ++count;
+  REQUIRE(t.first.metric(R"(writes_blocked{db="data",cause="disk_full"})") == 1);
+  for (int i = 0; i < count; i += 2) t.remove(std::to_string(i));
+  CHECK(t.cluster.wait(30s, [&] { return t.put("again"); }));
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("a quiet node gives back the space of deleted and dropped data", "[upkeep]") {
+  Nodes t(1);
+  t.fill(200);
+  for (int i = 0; i < 200; i += 2) t.remove(std::to_string(i));
+  CHECK(t.cluster.wait(2min, [&] { return t.first.data_bytes() < 200'000 * 13 / 10 + 20'000; }));
+  CHECK(t.wrong(n1, 1) == 0);
+  REQUIRE(t.first.ask("/v1/buckets/b", HttpMethod::del).status < 300);
+  CHECK(t.cluster.wait(15s, [&] { return t.first.data_bytes() < 30'000; }));
+}
+
+TEST_CASE("a corrupt block is rebuilt from the other replicas", "[upkeep]") {
+  Nodes t(3);
+  t.fill(30);
+  t.stop_flushed();
+  t.start(n1);
+  REQUIRE(t.put("7"));  // its older value lies in another file and must not come back
+  t.remove("8");
+  t.pass(1s);
+  t.stop_flushed();
+  t.corrupt_value("7");
+  t.start(n1);
+  REQUIRE(t.heals());
+  CHECK(t.wrong(n1, 1) == 0);
+  CHECK(t.wrong(n2, 3) == 0);
+  CHECK_FALSE(t.first.disk().exists("/data0/data/REBUILD"));
+}
+
+TEST_CASE("corrupt clocks, names and dot logs are repaired while the node runs", "[upkeep]") {
+  for (const std::string table : {"clocks", "names", "changes"}) {
+    CAPTURE(table);
+    Nodes t(3);
+    t.fill(40);
+    t.corrupt_table(table);
+    REQUIRE(t.first.compact_all());
+    REQUIRE(t.heals());
+    t.cluster.kill(n1);
+    t.start(n1);
+    CHECK(t.wrong(n1, 1) == 0);
+    CHECK(t.cluster.wait(90s, [&] { return t.cluster.whole(); }));
+  }
+}
+
+TEST_CASE("corrupt clocks are repaired at start", "[upkeep]") {
+  Nodes t(3);
+  t.fill(40);
+  t.stop_flushed();
+  t.corrupt_table("clocks");
+  t.start(n1);
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("nothing is discarded until enough replicas are up", "[upkeep]") {
+  Nodes t(3);
+  t.fill(30);
+  t.stop_flushed();
+  t.corrupt_value("7");
+  t.cluster.kill(n3);
+  t.start(n1);
+  t.pass(10s);
+  CHECK(t.first.metric("quarantined_files") == 0);
+  CHECK(t.first.says("/readyz", "start the other replicas"));
+  t.start(n3);
+  REQUIRE(t.heals());
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("ranges that are being rebuilt count in no quorum, across a restart", "[upkeep]") {
+  Nodes t(3);
+  t.fill(5);
+  t.cluster.kill(n1);
+  t.cluster.kill(n3);
+  kv::RebuildMarker marker;
+  marker.ranges.add({0, UINT64_MAX});
+  REQUIRE(kv::write_rebuild_marker(t.first.disk(), DiskProbe::data, marker));
+  t.start(n1);
+  t.pass(5s);
+  CHECK(t.first.metric("rebuilding_ratio") == 1);
+  CHECK(t.wrong(n1, 1) == 0);  // n2 answers
+  CHECK(t.wrong(n1, 2) == 5);
+  CHECK(t.first.ask("/v1/kv/b?r=2").status == 503);
+  CHECK_FALSE(t.put("new"));
+  t.start(n3);
+  REQUIRE(t.cluster.wait(60s, [&] { return t.first.is_sound(); }));
+  CHECK(t.wrong(n1, 3) == 0);
+}
+
+TEST_CASE("two replicas that rebuild the same arcs do not wait for each other", "[upkeep]") {
+  Nodes t(3);
+  t.fill(10);
+  kv::RebuildMarker marker;
+  marker.ranges.add({0, UINT64_MAX});
+  for (const NodeId node : {n1, n2}) {
+    t.cluster.kill(node);
+    REQUIRE(kv::write_rebuild_marker(t.cluster.machine(node).disk(), DiskProbe::data, marker));
+  }
+  t.cluster.start(n1);
+  t.start(n2);
+  CHECK(t.cluster.wait(90s, [&] { return t.cluster.ready(n1) && t.wrong(n3, 3) == 0; }));
+}
+
+TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the repair",
+          "[upkeep]") {
+  Nodes t(1);
+  t.fill(30);
+  t.stop_flushed();
+  t.corrupt_value("7");
+  t.start(n1);
+  t.pass(5s);
+  CHECK(t.get(n1, "7", 1).starts_with("failed"));
+  CHECK(t.wrong(n1, 1) <= 2);
+  CHECK(t.first.ask("/readyz").status == 200);
+  CHECK(t.first.says("/readyz", "ouro engine repair /data0/data"));
+  CHECK(t.first.says("/v1/overview", "storage_corrupt"));
+  CHECK(t.first.metric("quarantined_files") == 0);
+  for (int i = 0; i < 500; ++i) REQUIRE(t.put("more" + std::to_string(i)));
+}
+
+TEST_CASE("a corrupt log is repaired at start, but only if there are other replicas", "[upkeep]") {
+  for (const unsigned count : {1U, 3U}) {
+    Nodes t(count);
+    t.fill(3);
+    t.cluster.kill(n1);
+    t.corrupt_value("1", ".wal");
+    if (count == 1) {
+      std::string refusal;
+      try {
+        t.cluster.start(n1);
+      } catch (const std::runtime_error& error) {
+        refusal = error.what();
+      }
+      CHECK(refusal.find("ouro engine repair /data0/data") != std::string::npos);
+      CHECK_FALSE(t.first.disk().exists("/data0/data/lost"));
+      continue;
+    }
+    t.start(n1);
+    CHECK(t.wrong(n1, 1) == 0);
+  }
+}
+
+TEST_CASE("a node with corrupt metadata gets it from the other members", "[upkeep]") {
+  Nodes t(3);
+  t.fill(3);
+  t.cluster.kill(n1);
+  t.start(n1);  // the identity is in a table file now
+  t.cluster.kill(n1);
+  const std::string log = t.first.files(DiskProbe::meta, ".wal").back();
+  t.first.disk().flip(log, 100);
+  t.start(n1);
+  CHECK(t.first.disk().exists("/data0/meta/lost"));
+  CHECK(t.wrong(n1, 3) == 0);
+}
+
+TEST_CASE("a repaired node starts even if its engine rejects writes at first", "[upkeep]") {
+  Nodes t(3);
+  t.fill(10);
+  t.cluster.kill(n1);
+  t.cluster.offline_data(n1, [](engine::Db& db, const std::string&) {
+    // Nothing compacts here, so level 0 reaches its stop.
+    for (int i = 0; i < 30; ++i) {
+      engine::Batch batch;
+      batch.remove(kv::names_table, "x");
+      REQUIRE(db.commit_sync(std::move(batch), engine::Durability::disk));
+      REQUIRE(db.flush_sync());
+    }
+  });
+  t.corrupt_value("7");
+  REQUIRE(engine::repair(t.first.disk(), DiskProbe::data));
+  t.cluster.start(n1);
+  t.first.disk().fail_when([](sim::Operation operation, const std::string& path) {
+    const bool table = operation == sim::Operation::create && path.ends_with(".sst");
+    return table ? std::optional(ErrorCode::busy) : std::nullopt;
+  });
+  t.pass(5s);
+  CHECK_FALSE(t.cluster.ready(n1));
+  t.first.disk().fail_when(nullptr);
+  REQUIRE(t.cluster.wait(60s, [&] { return t.cluster.ready(n1); }));
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("token ranges are added and removed exactly", "[upkeep]") {
+  kv::TokenRanges ranges;
+  ranges.add({0, UINT64_MAX});
+  ranges.remove(kv::tokens_of({1, 3, 4}));
+  CHECK(ranges.share() == 0.75);
+  CHECK_FALSE(ranges.overlaps(kv::tokens_of({3, 3, 8})));
+  CHECK(ranges.overlaps(kv::tokens_of({0, 3, 2})));
+  for (const ring::Arc arc : {0U, 1U}) ranges.remove(kv::tokens_of({arc, 3, 2}));
+  CHECK(ranges.empty());
+}
+
+TEST_CASE("garbage is reclaimed sparingly under load and thoroughly afterwards", "[upkeep]") {
+  ReclaimSignals signals;
+  ReclaimPolicy policy(64 << 20, signals.now);
+  const auto after = [&](Duration time, std::uint64_t logged) {
+    signals.now += time;
+    signals.log_bytes += logged;
+    signals.last_sequence += logged / 100;
+    const std::optional<ReclaimPass> pass = policy.next(signals);
+    if (pass) policy.finished(signals.now, 0, false);
+    return pass ? pass->garbage_permille : 0;
+  };
+  CHECK(after(1s, 1 << 20) == 0);
+  CHECK(after(10s, 1 << 20) == 500);
+  CHECK(after(10s, 0) == 200);
+  CHECK(after(30s, 0) == 0);
+  CHECK(after(30s, 0) == 200);
+  signals.bucket_swept = true;
+  CHECK(after(1s, 1 << 20) == 200);
+}
+
+}  // namespace ouro::node::storage_upkeep_test

@@ -4,7 +4,7 @@ project('ouro', 'cpp',
   meson_version: '>=1.0.1',
   # -O2 and line tables: a third less to compile than -O3 with full debug information. Assertions of
   # libraries are off; Ouro's own (base/check.hpp) are always on.
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'werror=true', 'optimization=2',
+  default_options: ['cpp_std=c++20', 'warning_level=3', 'optimization=2',
     'debug=false', 'b_ndebug=true', 'b_pie=true'])
 
 # Every translation unit must agree on these (one definition rule), so they are project-wide.

@@ -46,6 +46,49 @@ LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/node"),
     ("CLI/", "toml++/", "nlohmann/", "spdlog/", "fmt/") + ASIO)
 
+
+def in_order(*folders):
+    """A table in which each folder may include those before it, and the top level all of them."""
+    return {folder: folders[:at] for at, folder in enumerate((*folders, ""))}
+
+
+KV_CORE = ("model", "flow", "wire", "storage", "replica")
+ENGINE_SHARED = ("", "common")
+ENGINE_FILES = ENGINE_SHARED + ("wal", "memtable", "table")
+# Within a layer: folder -> the other folders that it may include. "" is the layer's top level.
+FOLDERS = {
+    "src/kv": {
+        "model": (),
+        "flow": ("model",),
+        "wire": ("model",),
+        "storage": ("model", "flow", "wire"),
+        "replica": ("model", "flow", "storage"),
+        "transfer": KV_CORE,
+        "hints": KV_CORE,
+        "coordinator": KV_CORE + ("hints",),
+        "repair": KV_CORE + ("transfer", "hints"),
+        "scan": KV_CORE + ("hints",),
+        "feed": KV_CORE + ("scan",),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+    },
+    "engine": {
+        "": (),
+        "common": ("",),
+        "wal": ENGINE_SHARED,
+        "memtable": ENGINE_SHARED,
+        "table": ENGINE_SHARED,
+        "version": ENGINE_FILES,
+        "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
+        "db": ENGINE_FILES + ("version", "compaction"),
+        "offline": ENGINE_FILES + ("version", "compaction"),
+    },
+    "net": in_order("os", "disk", "peer", "http"),
+    "src/api": in_order("http", "data", "admin", "monitoring"),
+    "src/cluster": in_order("swim", "state", "apply", "planning"),
+}
+# Public headers keep their released paths and count as part of a folder.
+PUBLIC = {"src/kv/coordinator.hpp": "model", "src/kv/request.hpp": "model", "src/kv/journey.hpp": "model"}
+
 # These reach real clocks, sockets, files or threads behind the simulator's back.
 REAL_WORLD = re.compile(
     r"boost/asio/(ip|local|posix|ssl)/|boost/asio/(.*timer|.*thread_pool|signal_set|io_context|.*file)\.hpp"
@@ -67,7 +110,7 @@ def include_problem(layer: str, path: pathlib.Path, quote: str, header: str):
     first = header.split("/")[0]
     if quote == '"' and first in OWN and "/" in header:
         if OWN[first] == layer or OWN[first] in rules.below:
-            return None
+            return inner_problem(layer, path, header)
         return f"{layer} may not see {OWN[first]}"
     if EVERYTHING.match(header):
         return "name the parts that are needed instead"
@@ -81,6 +124,25 @@ def include_problem(layer: str, path: pathlib.Path, quote: str, header: str):
     if quote == "<" and re.fullmatch(r"[a-z0-9_]+|(sys|netinet|arpa)/\w+\.h|[a-z]+\.h|emmintrin\.h", header):
         return None  # the standard library and the system's
     return f"{layer} may not use it"
+
+
+def folder_of(layer: str, name: str) -> str:
+    """The folder of FOLDERS[layer] that holds the file `name`, which is relative to the root."""
+    parts = name.removeprefix(layer + "/").split("/")
+    return PUBLIC.get(name, parts[0] if len(parts) > 1 else "")
+
+
+def inner_problem(layer: str, path: pathlib.Path, header: str):
+    """Why `path` may not include `header` of its own layer; None if it may."""
+    if layer not in FOLDERS or OWN[header.split("/")[0]] != layer:
+        return None
+    own = folder_of(layer, path.as_posix())
+    other = folder_of(layer, layer + "/" + header.split("/", 1)[1])
+    if own not in FOLDERS[layer]:
+        return f"{layer}/{own} is not in the table of scripts/check_layers.py"
+    if other == own or other in FOLDERS[layer][own]:
+        return None
+    return f"{layer}/{own} may not see {layer}/{other}"
 
 
 def folder_problems(root: pathlib.Path):

@@ -48,16 +48,21 @@ test_packages() {
       echo "clang-16 the second compiler"
       echo "libclang-rt-16-dev fuzzing, see scripts/torture"
       echo "clang-format-14 decides the formatting"
+      echo "clang-tidy-16 lints C++"
       ;;
     ubuntu-24.04)
+      echo "clang-tidy-16 lints C++"
       echo "clang the second compiler"
       echo "clang-format-14 decides the formatting"
       ;;
-    *) echo "clang the second compiler" ;;
+    *) printf '%s\n' "clang the second compiler" "clang-tidy lints C++" ;;
   esac
   echo "curl talks to the servers under test"
   echo "nginx-light is the reverse proxy of the proxy test"
-  echo "prometheus reads the metrics and checks the alerts"
+  echo "git lists the files to lint, and holds the previous release"
+  echo "flake8 lints Python"
+  echo "mypy checks Python's types"
+  echo "shellcheck lints shell scripts"
   command -v node >/dev/null ||
     printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
 }
@@ -65,6 +70,27 @@ test_packages() {
 # Prints "package reason" lines: what the tests of the dashboard need. Building Ouro needs none of it.
 web_packages() {
   echo "chromium looks at the dashboard"
+}
+
+# unpack_programs FOLDER PROGRAM...: puts programs on PATH whose packages, of the same names, start a
+# service when they are installed. The packages are only unpacked into FOLDER.
+unpack_programs() {
+  local folder=$PWD/$1 program
+  shift
+  PATH=$PATH:$folder/usr/bin:$folder/usr/sbin
+  for program in "$@"; do
+    command -v "$program" >/dev/null && continue
+    echo "Unpacking the package $program into $folder; it is not installed and starts no service."
+    mkdir -p "$folder/lists/partial" "$folder/cache"
+    (
+      cd "$folder" || exit
+      # Private package lists, so that this needs no root.
+      own=(-qq -o "Dir::State::Lists=$folder/lists" -o "Dir::Cache=$folder/cache" -o APT::Sandbox::User="$(id -un)")
+      { apt-get "${own[@]}" download "$program" 2>/dev/null ||
+        { apt-get "${own[@]}" update && apt-get "${own[@]}" download "$program"; }; } &&
+        dpkg-deb -x "$program"_*.deb . && rm "$program"_*.deb
+    ) || return 1
+  done
 }
 
 # Puts a Node.js that is new enough first in PATH. Debian 12's is not: then one comes from npm, into the folder $1.

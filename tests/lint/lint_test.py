@@ -17,6 +17,7 @@ import check_layers  # noqa: E402
 import check_mutants  # noqa: E402
 import check_references  # noqa: E402
 import check_sources  # noqa: E402
+import check_unity  # noqa: E402
 
 
 def verdict(check, files):
@@ -44,6 +45,32 @@ class Lint(unittest.TestCase):
             self.assertIn(sentence, output)
 
 
+class Unity(Lint):
+    OUTER = {"runtime/message.hpp": "namespace ouro {\nconstexpr int size_max = 1;\n}\n",
+             "src/kv/object.hpp": "namespace ouro::kv {\nconstexpr int size_max = 2;\n}\n"}
+
+    def source(self, includes, use):
+        lines = "".join(f'#include "{name}"\n' for name in includes)
+        return {**self.OUTER, "src/kv/a.cpp": f"{lines}namespace ouro::kv {{\nint f() {{ return {use}; }}\n}}\n"}
+
+    def test_a_name_that_another_header_would_hide_is_rejected(self):
+        self.rejects(check_unity, self.source(["runtime/message.hpp"], "size_max"), "src/kv/a.cpp", "size_max")
+
+    def test_a_qualified_name_or_an_included_header_is_unambiguous(self):
+        self.accepts(check_unity, self.source(["runtime/message.hpp"], "ouro::size_max"))
+        self.accepts(check_unity, self.source(["runtime/message.hpp", "kv/object.hpp"], "size_max"))
+
+    def test_a_name_local_to_another_source_hides_too(self):
+        files = self.source(["runtime/message.hpp"], "size_max")
+        files["src/kv/b.cpp"] = "namespace ouro::kv {\nnamespace {\nconstexpr int size_max = 2;\n}\n}\n"
+        del files["src/kv/object.hpp"]
+        self.rejects(check_unity, files, "size_max of src/kv/b.cpp")
+
+    def test_a_test_file_has_a_namespace_of_its_own(self):
+        self.rejects(check_unity, {"tests/kv/a_test.cpp": "namespace ouro::kv {\n}\n"}, "a_test")
+        self.accepts(check_unity, {"tests/kv/a_test.cpp": "namespace ouro::kv::a_test {\n}\n"})
+
+
 class Layers(Lint):
     def test_a_layer_may_include_itself_and_what_is_below(self):
         self.accepts(check_layers, {
@@ -57,6 +84,17 @@ class Layers(Lint):
                      "ring may not see engine")
         self.rejects(check_layers, {"src/kv/store.cpp": '#include "net/loop.hpp"\n'},
                      "src/kv may not see net")
+
+    def test_folders_of_a_layer_include_only_what_their_table_allows(self):
+        self.accepts(check_layers, {"src/kv/repair/a.cpp": '#include "kv/hints/hint.hpp"\n',
+                                    "src/kv/model/a.cpp": '#include "kv/request.hpp"\n',
+                                    "net/io_world.cpp": '#include "net/http/http_server.hpp"\n'})
+        self.rejects(check_layers, {"src/kv/replica/a.cpp": '#include "kv/repair/door.hpp"\n'},
+                     "src/kv/replica may not see src/kv/repair")
+        self.rejects(check_layers, {"src/kv/request.hpp": '#include "kv/flow/door.hpp"\n'},
+                     "src/kv/model may not see src/kv/flow")
+        self.rejects(check_layers, {"engine/db.hpp": '#include "engine/wal/wal_format.hpp"\n'}, "may not see")
+        self.rejects(check_layers, {"net/misc/a.cpp": '#include "net/os/signals.hpp"\n'}, "not in the table")
 
     def test_sockets_timers_and_threads_stay_in_net(self):
         self.rejects(check_layers, {"sim/world.cpp": "#include <boost/asio/steady_timer.hpp>\n"},

@@ -1,43 +1,43 @@
-# The contract of every route: written by hand, served by every node at /openapi.json, and held against all
-# requests and answers of the integration tests (tests/contract). An object has the members that stand here and
-# no others, unless it says additionalProperties: true.
+# The contract of the REST API. Every node serves it at /openapi.json, and tests/contract validates all requests
+# and responses of the integration tests against it. An object has only the fields listed here, unless it has
+# additionalProperties: true.
 openapi: 3.1.0
 info:
   title: Ouro
   version: "1"
-  summary: A peer-to-peer key-value store. Any node answers for all.
+  summary: A peer-to-peer key-value store. Any node serves any request.
   description: |
-    Values are raw bytes with their Content-Type; everything else is JSON. Times are RFC 3339 in UTC, sizes bytes,
-    durations seconds unless a name says `_us` or `_ms`. Every error is a Problem: programs decide by `code`,
+    Values are raw bytes with their Content-Type; everything else is JSON. Times are RFC 3339 in UTC, sizes are in bytes,
+    and durations are in seconds unless a name ends in `_us` or `_ms`. Every error is a Problem; programs should check `code`,
     `retryable` and `indeterminate`.
 
-    `Ouro-Context` is what ties a write to a read: sent back with a PUT or DELETE it says "this replaces what I saw".
-    What somebody else wrote meanwhile stays beside it as a sibling.
+    A PUT or DELETE that sends the `Ouro-Context` of an earlier response replaces exactly the values that the response
+    showed. Concurrent writes are kept as siblings. An arc is a partition of the ring.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://localhost:7070
 security: []
 tags:
-  - { name: values, description: One key at a time. }
-  - { name: scans, description: "Many keys: lists, batches, changes as they happen." }
-  - { name: buckets, description: How a bucket keeps its keys. }
-  - { name: ring, description: Where keys lie. }
-  - { name: cluster, description: "Members, and what an operator does with them." }
-  - { name: repair, description: What brings replicas together again. }
-  - { name: node, description: "One process: health, statistics, configuration." }
+  - { name: values, description: Operations on one key. }
+  - { name: scans, description: "Scans, batches and watches." }
+  - { name: buckets, description: Bucket properties. }
+  - { name: ring, description: Data placement. }
+  - { name: cluster, description: "Membership and topology changes." }
+  - { name: repair, description: Hinted handoff and anti-entropy. }
+  - { name: node, description: "Health, statistics and configuration." }
 
-# Taken out of the served document.
+# Removed from the served document.
 x-shared:
   answer: &answer
     X-Request-Id: { required: true, schema: { type: string } }
     ETag: { schema: { type: string, pattern: '^(W/)?"[0-9a-f]+"$' } }
     Ouro-Context: { schema: { type: string } }
-    Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: Those that answered of those there are. }
-    Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of them are primaries. }
+    Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
+    Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
-    Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "Concurrent values of the key, if there are several." }
-    Server-Timing: { schema: { type: string, pattern: "(^|, )total;dur=[0-9.]+$" }, description: "Milliseconds: queue, coordinate, replica, storage and total. They overlap." }
-    traceresponse: &trace { schema: { type: string, pattern: "^00-[0-9a-f]{32}-[0-9a-f]{16}-0[01]$" }, description: "Of a request that somebody follows (W3C Trace Context): its trace, and its span there." }
+    Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of concurrent values, if there are several." }
+    Server-Timing: { schema: { type: string, pattern: "(^|, )total;dur=[0-9.]+$" }, description: "Latency in milliseconds for the stages queue, coordinate, replica, storage and total. The stages overlap." }
+    traceresponse: &trace { schema: { type: string, pattern: "^00-[0-9a-f]{32}-[0-9a-f]{16}-0[01]$" }, description: "The trace and span of a traced request (W3C Trace Context)." }
 
 paths:
   /v1/kv/{bucket}/{key}:
@@ -51,19 +51,19 @@ paths:
         - { $ref: "#/components/parameters/pr" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
-        - { name: Accept, in: header, schema: { type: string }, description: "Decides how siblings come: application/json (default) or multipart/mixed." }
+        - { name: Accept, in: header, schema: { type: string }, description: "The format of siblings: application/json (default) or multipart/mixed." }
         - { name: If-None-Match, in: header, schema: { type: string } }
         - { name: If-Modified-Since, in: header, schema: { type: string } }
         - { name: If-Match, in: header, schema: { type: string } }
         - { name: If-Unmodified-Since, in: header, schema: { type: string } }
-        - { name: Range, in: header, schema: { type: string }, description: One range of bytes. }
+        - { name: Range, in: header, schema: { type: string }, description: A single byte range. }
         - { name: If-Range, in: header, schema: { type: string } }
-        - { name: Want-Repr-Digest, in: header, schema: { type: string }, description: "sha-256=1 asks for a digest where none was kept." }
+        - { name: Want-Repr-Digest, in: header, schema: { type: string }, description: "sha-256=1 requests a digest even if none was stored." }
       responses: &found
         "200": { $ref: "#/components/responses/Value" }
         "206": { $ref: "#/components/responses/Value" }
         "300": { $ref: "#/components/responses/Siblings" }
-        "304": { description: The client has this version already., headers: *answer }
+        "304": { description: Not modified., headers: *answer }
         "404": { $ref: "#/components/responses/NoValue" }
         "409": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
@@ -73,14 +73,14 @@ paths:
     head:
       operationId: head_value
       tags: [values]
-      summary: Read all but the value
+      summary: Read the headers of a value
       parameters: *read
       responses: *found
     put:
       operationId: put_value
       tags: [values]
       summary: Write a value
-      description: Without Ouro-Context it replaces what its coordinator holds.
+      description: Without Ouro-Context, the write replaces the values that its coordinator holds.
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
@@ -90,23 +90,23 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" }, description: "Seconds until the value goes by itself; 0: never." }
-        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "Kept with the value, and given back with it." }
-        - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the value is refused if it does not fit." }
-        - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The value is kept unpacked. }
-        - { name: Prefer, in: header, schema: { type: string }, description: "return=representation answers with the value." }
-      requestBody: { required: true, content: { "*/*": {} }, description: "Up to 8 MiB of any bytes, or what the bucket allows." }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" }, description: "Seconds until the value expires; 0 means never." }
+        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
+        - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
+        - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
+        - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value." }
+      requestBody: { required: true, content: { "*/*": {} }, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
       responses:
         "200": { $ref: "#/components/responses/Value" }
         "201": { description: The key did not exist., headers: *answer, content: { "*/*": {} } }
-        "204": { description: It replaced what was there., headers: *answer }
+        "204": { description: An existing value was replaced., headers: *answer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     delete:
       operationId: delete_value
       tags: [values]
       summary: Delete a key
-      description: Sent again with its Idempotency-Key within an hour it deletes nothing that was written since, and is answered 204.
+      description: A retry with the same Idempotency-Key within an hour returns 204 and does not delete newer values.
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
@@ -117,7 +117,7 @@ paths:
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
       responses:
-        "204": { description: It is gone., headers: *answer }
+        "204": { description: Deleted., headers: *answer }
         "404": { $ref: "#/components/responses/NoValue" }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -127,24 +127,24 @@ paths:
     get:
       operationId: list_keys
       tags: [scans]
-      summary: List keys, with or without their values
-      description: A prefix that has the whole placement part of the keys asks one partition, any other the whole cluster.
+      summary: Scan keys, optionally with their values
+      description: A prefix that includes the bucket's placement delimiter queries one partition; any other scan queries the whole cluster.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
-        - { name: start, in: query, schema: { type: string }, description: The first key. }
-        - { name: end, in: query, schema: { type: string }, description: The key behind the last. }
+        - { name: start, in: query, schema: { type: string }, description: The inclusive lower bound. }
+        - { name: end, in: query, schema: { type: string }, description: The exclusive upper bound. }
         - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
-        - { name: cursor, in: query, schema: { type: string }, description: Of an earlier answer. }
+        - { name: cursor, in: query, schema: { type: string }, description: The cursor from the previous page. }
         - { name: values, in: query, schema: { enum: ["0", "1"] } }
         - { name: reverse, in: query, schema: { enum: ["0", "1"] } }
         - { name: order, in: query, schema: { enum: [key, token] } }
-        - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "1: where fewer replicas answer than r, go by those and by what others keep for them; the answer then says partial." }
+        - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond, use the available replicas and hints, and mark the response as partial." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
       responses:
         "200":
-          description: Keys. As application/x-ndjson one item a line, to the end; where a limit ends them earlier a last line has "more" and the cursor. Where a later page fails a last line has "problem" (code, detail, retryable, cursor), and the body is cut off.
+          description: A page of keys. With application/x-ndjson, one item per line to the end of the range. If a limit ends the stream earlier, the last line has "more" and the cursor. If a later page fails, the last line has "problem" (code, detail, retryable, cursor), and the body is cut off.
           content:
             application/json: { schema: { $ref: "#/components/schemas/Listing" } }
             application/x-ndjson: { schema: { type: string } }
@@ -153,7 +153,7 @@ paths:
     post:
       operationId: create_value
       tags: [values]
-      summary: Write a value under a key that the server makes
+      summary: Write a value under a generated key
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
@@ -176,13 +176,13 @@ paths:
     post:
       operationId: batch
       tags: [scans]
-      summary: Many operations, each with an answer of its own
+      summary: Execute many operations, each with its own result
       description: >-
-        Once the answers have 16 MiB together further gets are not carried out: their results have status 503, code batch_full and retryable true, so ask
-        for those keys again, by themselves or in another batch.
+        A batch is not atomic. Once the results total 16 MiB, the remaining gets are not executed and return status 503 with
+        code batch_full. Request those keys again.
       requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Batch" } } } }
       responses:
-        "200": { description: In the order of the operations., content: { application/json: { schema: { $ref: "#/components/schemas/BatchResults" } } } }
+        "200": { description: One result per operation in request order., content: { application/json: { schema: { $ref: "#/components/schemas/BatchResults" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -191,19 +191,19 @@ paths:
     get:
       operationId: watch
       tags: [scans]
-      summary: Follow the changes of a bucket that has watch
+      summary: Watch the changes of a bucket that has the watch property
       description: |
-        Events put, delete, cursor, resync and end, the first two with {"key"|"key_base64","etag","context"} as data. Each change comes at
-        least once, those of one key in order. A cursor names no node; one that is too old is answered 410.
+        The events are put, delete, cursor, resync and end. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
+        delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
-        - { name: since, in: query, schema: { type: string }, description: "now, 0 (first all keys there are) or a cursor." }
+        - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
         - { name: feed, in: query, schema: { enum: [sse, longpoll] } }
         - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
-          description: A stream, or with feed=longpoll one answer.
+          description: An event stream, or a single response with feed=longpoll.
           content:
             text/event-stream: { schema: { type: string } }
             application/json: { schema: { type: object, additionalProperties: true } }
@@ -214,7 +214,7 @@ paths:
     get:
       operationId: get_buckets
       tags: [buckets]
-      summary: All buckets that were configured, and the defaults of the others
+      summary: List the configured buckets and the defaults
       responses:
         "200": &buckets { description: Properties., content: { application/json: { schema: { $ref: "#/components/schemas/Buckets" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -223,7 +223,7 @@ paths:
       tags: [buckets]
       summary: Change the defaults
       description: >-
-        n and placement stay as the cluster was founded. Other quorums come into force as those of a bucket with keys: see change in the defaults.
+        n and placement are fixed when the cluster is created. New quorums take effect as for a bucket with keys; see the change field of the defaults.
       requestBody: { required: true, content: { application/json: { schema: { type: object, required: [defaults], properties: { defaults: { $ref: "#/components/schemas/PropertiesWanted" } } } } } }
       responses:
         "200": *buckets
@@ -234,7 +234,7 @@ paths:
     get:
       operationId: get_bucket
       tags: [buckets]
-      summary: By which properties a bucket works
+      summary: Get the effective properties of a bucket
       responses:
         "200": &bucket { description: Its properties., content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -243,11 +243,10 @@ paths:
       tags: [buckets]
       summary: Configure a bucket
       description: >-
-        What is left out is as the defaults have it. Where the bucket has keys, another n (and quorums that could miss what was acknowledged) come
-        into force arc by arc, once the new replicas have everything: see change in the answer. One change at a time: 409 while another runs.
-        placement can only change while there are no keys. Impossible combinations are answered 422. While a node does not answer,
-        or cannot tell, a bucket that seems to have no keys may have some there: it gets no other n or placement (409, which names the node), unless it was
-        never configured.
+        Omitted properties take the default values. If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
+        effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
+        placement can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
+        bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -257,13 +256,13 @@ paths:
     delete:
       operationId: delete_bucket
       tags: [buckets]
-      summary: Drop a bucket with all it holds, or all it holds
+      summary: Drop or truncate a bucket
       description: >-
-        Nothing brings a key of before back, whoever was away meanwhile. Also of a bucket that was never configured; 404 if it has no keys either.
+        Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
       parameters:
-        - { name: keep, in: query, schema: { enum: [properties] }, description: "The bucket stays as it is and has no keys any more; also one that was never configured." }
+        - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
       responses:
-        "204": { description: Nothing of it is seen any more. }
+        "204": { description: The keys are deleted. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -271,7 +270,7 @@ paths:
     get:
       operationId: get_ring
       tags: [ring]
-      summary: Who owns which arc
+      summary: Get the owner of each arc
       responses:
         "200": { description: The ring., content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -280,15 +279,15 @@ paths:
     get:
       operationId: get_place
       tags: [ring]
-      summary: Where a key lies and who keeps it
+      summary: Locate the replicas of a key
       responses:
-        "200": { description: Its place., content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        "200": { description: The key's placement., content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/what-if:
     post:
       operationId: what_if
       tags: [ring]
-      summary: What if nodes were down, joined or left?
+      summary: Analyze the effect of node failures, joins or leaves
       requestBody:
         required: true
         content:
@@ -300,7 +299,7 @@ paths:
                 join: { type: array, items: { type: [string, object], additionalProperties: true } }
                 leave: { type: array, items: { type: string } }
       responses: &open
-        "200": { description: As it says., content: { application/json: { schema: { type: object, additionalProperties: true } } } }
+        "200": { description: Success., content: { application/json: { schema: { type: object, additionalProperties: true } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -308,15 +307,15 @@ paths:
     get:
       operationId: get_cluster
       tags: [cluster]
-      summary: Members, the metadata group, what is staged and what changes
+      summary: Get the members, the metadata group, and staged and running changes
       responses:
-        "200": { description: As this node knows it., content: { application/json: { schema: { $ref: "#/components/schemas/Cluster" } } } }
+        "200": { description: The cluster as seen by this node., content: { application/json: { schema: { $ref: "#/components/schemas/Cluster" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/cluster/stage:
     post:
       operationId: stage_change
       tags: [cluster]
-      summary: Say what shall become of a node; nothing moves yet
+      summary: Stage a topology change; no data moves until it is committed
       requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Stage" } } } }
       responses: &applied
         "200": { description: Done., content: { application/json: { schema: { $ref: "#/components/schemas/Applied" } } } }
@@ -326,7 +325,7 @@ paths:
     post:
       operationId: plan_change
       tags: [cluster]
-      summary: What would committing all that is staged do?
+      summary: Compute the plan for all staged changes
       responses:
         "200": { description: The plan., content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -335,68 +334,68 @@ paths:
     post:
       operationId: commit_plan
       tags: [cluster]
-      summary: Carry out a plan, if it is still the one that was shown
+      summary: Commit a plan, if its hash is still current
       requestBody: { required: true, content: { application/json: { schema: { type: object, required: [plan], properties: { plan: { $ref: "#/components/schemas/Hex16" } } } } } }
       responses: *applied
   /v1/cluster/abort:
     post:
       operationId: abort_change
       tags: [cluster]
-      summary: Turn the running change round
+      summary: Abort and roll back the running change
       requestBody: { required: false, content: { application/json: { schema: { type: object, properties: { change: { type: integer } } } } } }
       responses: *applied
   /v1/cluster/double:
     post:
       operationId: double_arcs
       tags: [cluster]
-      summary: Cut every arc in two; no data moves
-      description: "`arcs` is how many there will be. With `dry_run` nothing is done, and the answer says what would be."
+      summary: Split every arc in two; no data moves
+      description: "`arcs` is the new number of arcs. With `dry_run`, the response shows the result and nothing changes."
       requestBody: { required: false, content: { application/json: { schema: { type: object, properties: { arcs: { type: integer }, dry_run: { type: boolean } } } } } }
       responses: *open
   /v1/transfers:
     get:
       operationId: get_transfers
       tags: [cluster]
-      summary: Data on its way between nodes
+      summary: Get the progress of data transfers
       responses: *open
 
   /v1/hints:
-    get: { operationId: get_hints, tags: [repair], summary: What waits for nodes that were away, parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: A document of each node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
+    get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
   /v1/hints/pause:
-    post: { operationId: pause_hints, tags: [repair], summary: Deliver no hints for now, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, timeout_ms: { type: integer } } } } } }, responses: *open }
+    post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, timeout_ms: { type: integer } } } } } }, responses: *open }
   /v1/hints/resume:
-    post: { operationId: resume_hints, tags: [repair], summary: Deliver them again, requestBody: *target, responses: *open }
+    post: { operationId: resume_hints, tags: [repair], summary: Resume hint delivery, requestBody: *target, responses: *open }
   /v1/hints/sync:
-    post: { operationId: sync_hints, tags: [repair], summary: "Wait until a node has every write that the others have now, kept for it or not; 504 tells what is missing", requestBody: *target, responses: *open }
+    post: { operationId: sync_hints, tags: [repair], summary: "Wait until a node has every write that the other members have now; 504 lists what is missing", requestBody: *target, responses: *open }
   /v1/anti-entropy:
-    get: { operationId: get_anti_entropy, tags: [repair], summary: What replicas lack of each other, parameters: [{ $ref: "#/components/parameters/node" }, { name: arcs, in: query, schema: { const: all } }], responses: *nodes }
+    get: { operationId: get_anti_entropy, tags: [repair], summary: Get the differences between replicas, parameters: [{ $ref: "#/components/parameters/node" }, { name: arcs, in: query, schema: { const: all } }], responses: *nodes }
   /v1/anti-entropy/pause:
-    post: { operationId: pause_anti_entropy, tags: [repair], summary: "Compare no more for now; 503 names members that did not hear of it", requestBody: &arc { required: false, content: { application/json: { schema: { type: object, properties: { arc: { type: integer } } } } } }, responses: *open }
+    post: { operationId: pause_anti_entropy, tags: [repair], summary: "Pause anti-entropy; 503 names the members that could not be reached", requestBody: &arc { required: false, content: { application/json: { schema: { type: object, properties: { arc: { type: integer } } } } } }, responses: *open }
   /v1/anti-entropy/resume:
-    post: { operationId: resume_anti_entropy, tags: [repair], summary: Compare again, requestBody: *arc, responses: *open }
+    post: { operationId: resume_anti_entropy, tags: [repair], summary: Resume anti-entropy, requestBody: *arc, responses: *open }
   /v1/anti-entropy/run:
-    post: { operationId: run_anti_entropy, tags: [repair], summary: "Compare now, one arc or all", requestBody: *arc, responses: *open }
+    post: { operationId: run_anti_entropy, tags: [repair], summary: "Run anti-entropy now, for one arc or all", requestBody: *arc, responses: *open }
   /v1/debug/key/{bucket}/{key}:
     parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
     get:
       operationId: debug_key
       tags: [repair]
-      summary: What every replica holds of a key, and why a read answers as it does
+      summary: Show each replica's copy of a key and the result of a read
       description: >-
-        Nodes that keep writes for replicas that were away are in "replicas" too, with the role "fallback", and so are those that may and did not answer.
-        "log" has the key's writes that the replica's dot log still knows, up to a hundred, and whether each is live or dead: those that all replicas have seen leave the log.
-        "last_repair" says when a read repair, a hint or anti-entropy last changed this copy; null: not since "repairs_known_since", and what was before is not remembered.
-        "live" has values whose time to live is over until they are dropped; asking drops none. Where the last writer wins "lost" in "answer" has the etags of the values that lost and are still there.
+        "replicas" also lists, with the role "fallback", the nodes that hold hints for the key and those that may hold some but did not respond.
+        "log" lists up to 100 of the key's writes from the replica's dot log, each marked live or dead. Writes that all replicas have seen are removed from the log.
+        "last_repair" is when a read repair, a hint or anti-entropy last changed this copy, or null if that has not happened since "repairs_known_since".
+        "live" includes expired values that have not been dropped yet. With last-writer-wins, "lost" in "answer" lists the etags of losing values that are still stored.
       responses: *open
 
   /v1/overview:
-    get: { operationId: get_overview, tags: [node], summary: The whole cluster on one page, responses: *open }
+    get: { operationId: get_overview, tags: [node], summary: Get an overview of the cluster, responses: *open }
   /v1/events:
     get:
       operationId: get_events
       tags: [node]
-      summary: The overview as a stream of changes
-      description: Events snapshot, patch (RFC 7396), sample, fact, resync and bye.
+      summary: Stream changes to the overview
+      description: The events are snapshot, patch (RFC 7396), sample, fact, resync and bye.
       parameters:
         - { name: topics, in: query, schema: { type: string }, description: "overview, metrics, events" }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
@@ -405,53 +404,53 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/slow:
-    get: { operationId: get_slow, tags: [node], summary: Requests that took long, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_slow, tags: [node], summary: Get the slowest recent requests, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/used-buckets:
     get:
       operationId: get_used_buckets
       tags: [buckets]
-      summary: Buckets that keys were written to
-      description: 'Configured or not: "buckets": [{"name"}], at most 1000 of each node. One that lost all its keys stays until it is dropped.'
+      summary: List the buckets that have been written to
+      description: '"buckets": [{"name"}], configured or not, at most 1000 per node. A bucket whose keys were all deleted is listed until it is dropped.'
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/hot-keys:
-    get: { operationId: get_hot_keys, tags: [node], summary: Keys that are asked for most, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_hot_keys, tags: [node], summary: Get the most requested keys, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/config:
-    get: { operationId: get_config, tags: [node], summary: Effective values and where they come from, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_config, tags: [node], summary: Get the effective settings and their sources, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/liveness:
-    get: { operationId: get_liveness, tags: [cluster], summary: "Who hears whom, as each node sees it", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_liveness, tags: [cluster], summary: "Get the connectivity matrix: how each node sees every other", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/sightings:
     get:
       operationId: get_sightings
       tags: [cluster]
-      summary: How each node saw the others, and since when
-      description: 'Changes since its start, "members": [{"node", "seen": [{"at", "state", "degraded"}]}], the oldest first.'
+      summary: Get the liveness history
+      description: 'The state changes that each node has observed since it started, as "members": [{"node", "seen": [{"at", "state", "degraded"}]}], oldest first.'
       parameters:
         - { $ref: "#/components/parameters/node" }
-        - { name: of, in: query, schema: { type: string }, description: "The member that was seen; all, if it is left out." }
+        - { name: of, in: query, schema: { type: string }, description: "Only the history of this member. The default is all members." }
       responses: *nodes
   /v1/arcs:
     get:
       operationId: get_arcs
       tags: [node]
-      summary: What each replica of an arc has and does
-      description: 'Columns: "reads" and "writes" are a second, "bytes" null until they are measured; "hints" are kept for other nodes.'
+      summary: Get the load and size of each arc replica
+      description: 'Columns: "reads" and "writes" are per second, "bytes" is null until measured, and "hints" counts the hints held for other nodes.'
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/transfers/incoming:
-    get: { operationId: get_incoming, tags: [cluster], summary: The arcs that each node fetches right now, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs that each node is receiving, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/log:
     get:
       operationId: get_log
       tags: [node]
-      summary: The newest lines of the nodes' logs
+      summary: Get the recent log lines of the nodes
       parameters:
         - { $ref: "#/components/parameters/node" }
-        - { name: level, in: query, schema: { enum: [trace, debug, info, warn, error] }, description: The least that is wanted. }
-        - { name: lines, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of each node; default 200. }
+        - { name: level, in: query, schema: { enum: [trace, debug, info, warn, error] }, description: The minimum level. }
+        - { name: lines, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Lines per node; default 200. }
       responses: *nodes
   /v1/config/reload:
-    post: { operationId: reload_config, tags: [node], summary: "Read the configuration again, and say what changed and what waits for a restart", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    post: { operationId: reload_config, tags: [node], summary: "Reload the configuration, and report what changed and what needs a restart", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compact:
     post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compaction:
@@ -460,7 +459,7 @@ paths:
     get:
       operationId: get_history
       tags: [node]
-      summary: Series of the last hours
+      summary: Get recent metric time series
       parameters:
         - { $ref: "#/components/parameters/node" }
         - { name: series, in: query, schema: { type: string } }
@@ -471,57 +470,57 @@ paths:
     get:
       operationId: get_index
       tags: [node]
-      summary: "What this is; a browser is sent to the dashboard"
+      summary: "Get the service index; browsers are redirected to the dashboard"
       responses:
-        "200": { description: Where to go on., content: { application/json: { schema: { $ref: "#/components/schemas/Index" } } } }
-        "302": { description: To /ui/., headers: { Location: { required: true, schema: { type: string } } } }
+        "200": { description: Version and links., content: { application/json: { schema: { $ref: "#/components/schemas/Index" } } } }
+        "302": { description: Redirect to /ui/., headers: { Location: { required: true, schema: { type: string } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /livez:
     get: &health
       operationId: get_livez
       tags: [node]
-      summary: Does the process answer?
-      parameters: [{ name: verbose, in: query, allowEmptyValue: true, schema: { type: string }, description: Everything that was looked at. }]
+      summary: Liveness probe
+      parameters: [{ name: verbose, in: query, allowEmptyValue: true, schema: { type: string }, description: Include the result of every check. }]
       responses:
-        "200": { description: "Yes.", content: &checks { application/json: { schema: { $ref: "#/components/schemas/Health" } }, text/plain: { schema: { type: string } } } }
-        "503": { description: "No, and why.", content: *checks }
+        "200": { description: The check passed., content: &checks { application/json: { schema: { $ref: "#/components/schemas/Health" } }, text/plain: { schema: { type: string } } } }
+        "503": { description: "The check failed; the body gives the reasons.", content: *checks }
         4XX: { $ref: "#/components/responses/Problem" }
   /readyz:
-    get: { <<: *health, operationId: get_readyz, summary: "Does it serve?" }
+    get: { <<: *health, operationId: get_readyz, summary: Readiness probe }
   /startupz:
-    get: { <<: *health, operationId: get_startupz, summary: "Has it come up?" }
+    get: { <<: *health, operationId: get_startupz, summary: Startup probe }
   /ui/:
     get: &page
       operationId: get_dashboard
       tags: [node]
       summary: The dashboard
-      description: Its page reads parameters of its own.
+      description: Query parameters are interpreted by the page.
       responses:
-        "200": { description: One page with everything in it., content: { text/html: { schema: { type: string } } } }
-        "302": { description: To /ui/., headers: { Location: { required: true, schema: { type: string } } } }
-        "304": { description: The browser has it. }
+        "200": { description: A self-contained HTML page., content: { text/html: { schema: { type: string } } } }
+        "302": { description: Redirect to /ui/., headers: { Location: { required: true, schema: { type: string } } } }
+        "304": { description: Not modified. }
         4XX: { $ref: "#/components/responses/Problem" }
   /ui:
-    get: { <<: *page, operationId: get_way_to_dashboard, summary: To the dashboard }
+    get: { <<: *page, operationId: get_way_to_dashboard, summary: Redirect to the dashboard }
   /metrics:
     get:
       operationId: get_metrics
       tags: [node]
-      summary: Statistics for Prometheus
+      summary: Get Prometheus metrics
       responses:
-        "200": { description: The text format of exposition., content: { text/plain: { schema: { type: string } }, application/openmetrics-text: { schema: { type: string } } } }
+        "200": { description: The Prometheus text exposition format., content: { text/plain: { schema: { type: string } }, application/openmetrics-text: { schema: { type: string } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /openapi.json:
     get:
       operationId: get_openapi_json
       tags: [node]
-      summary: This document
+      summary: Get this document as JSON
       responses: *open
   /openapi.yaml:
     get:
       operationId: get_openapi_yaml
       tags: [node]
-      summary: This document as it was written
+      summary: Get this document as YAML
       responses:
         "200": { description: YAML., content: { application/yaml: { schema: { type: string } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -529,30 +528,30 @@ paths:
 components:
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" } }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "All that follows, slashes too; percent-decoded once to 1 to 4096 bytes." }
-    node: { name: node, in: query, schema: { type: string }, description: Ask this one only. }
-    r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must agree. }
-    w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas that must have it, or a hint for one." }
+    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long." }
+    node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
+    r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
+    w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }
     pr: { name: pr, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of r must be primaries. }
     pw: { name: pw, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of w must be primaries. }
-    consistency: { name: consistency, in: query, schema: { enum: [one, quorum, all, strict] }, description: "r and w at once; strict counts primaries only." }
-    durability: { name: durability, in: query, schema: { enum: [disk, os, memory] }, description: What a replica has done when it says that it has the write. }
-    sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "May others stand in for primaries that are away?" }
+    consistency: { name: consistency, in: query, schema: { enum: [one, quorum, all, strict] }, description: "Sets both r and w; strict counts primaries only." }
+    durability: { name: durability, in: query, schema: { enum: [disk, os, memory] }, description: How durable the write must be before a replica acknowledges it. }
+    sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
-    context: { name: Ouro-Context, in: header, schema: { type: string }, description: Of the answer whose values this replaces. }
-    idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: Sent again with the same key a write is carried out once. }
+    context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
+    idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
 
   responses:
     Problem:
-      description: Why there is no good answer.
+      description: An error.
       headers: { X-Request-Id: { required: true, schema: { type: string } }, traceresponse: *trace }
       content: { application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } } }
     NoValue:
-      description: The key does not exist; the context is good for creating it.
+      description: The key does not exist; the returned context can be used to create it.
       headers: *answer
       content: { application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } } }
     Value:
-      description: The bytes as they were written.
+      description: The stored value.
       headers:
         <<: *answer
         Last-Modified: { schema: { type: string } }
@@ -563,7 +562,7 @@ components:
         Content-Range: { schema: { type: string, pattern: "^bytes " } }
       content: { "*/*": {} }
     Siblings:
-      description: Several values, written without knowledge of each other. Merge them and PUT with this context.
+      description: The key has concurrent values. Merge them and PUT the result with this context.
       headers: *answer
       content:
         application/json: { schema: { $ref: "#/components/schemas/Siblings" } }
@@ -581,14 +580,14 @@ components:
         type: { type: string, pattern: "^urn:ouro:problem:" }
         title: { type: string }
         status: { type: integer, minimum: 400, maximum: 599 }
-        code: { type: string, pattern: "^[a-z_0-9]+$", description: Never changes its meaning. }
-        detail: { type: string, description: What is wrong and what to do. }
+        code: { type: string, pattern: "^[a-z_0-9]+$", description: A stable identifier whose meaning never changes. }
+        detail: { type: string, description: What failed and what to do. }
         retryable: { type: boolean, description: The same request may succeed later. }
         indeterminate: { type: boolean, description: "The write may or may not have taken effect." }
         acked: { $ref: "#/components/schemas/Count" }
         needed: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
-        trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: Of a request with a traceparent. }
+        trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
     Health:
       type: object
       required: [status]
@@ -628,7 +627,7 @@ components:
       type: object
       required: [items, more]
       properties:
-        partial: { type: boolean, description: "For some keys too few replicas answered: keys may be missing, and deleted ones be there." }
+        partial: { type: boolean, description: "Too few replicas responded for some arcs, so keys may be missing and deleted keys may be included." }
         items:
           type: array
           items:
@@ -679,26 +678,26 @@ components:
     PropertiesWanted:
       type: object
       properties: &properties
-        n: { type: integer, minimum: 1, description: Replicas of a key. }
-        r: &quorum { oneOf: [{ const: quorum }, { type: integer, minimum: 1 }], description: "quorum is a majority of the replicas there are." }
+        n: { type: integer, minimum: 1, description: Replicas of each key. }
+        r: &quorum { oneOf: [{ const: quorum }, { type: integer, minimum: 1 }], description: "quorum is a majority of the existing replicas." }
         w: *quorum
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
-        conflict: { enum: [siblings, lww], description: "lww keeps the latest and counts what it drops." }
+        conflict: { enum: [siblings, lww], description: "siblings returns all concurrent values; lww returns only the latest." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
-        require_context: { type: boolean, description: A write of a key that exists must say what it replaces. }
-        watch: { type: boolean, description: Its changes can be followed. }
-        ttl: { type: integer, minimum: 0, description: "Seconds, of writes that name none; 0: they stay." }
+        require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
+        watch: { type: boolean, description: Whether the bucket can be watched. }
+        ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
-        placement: { type: string, description: "A delimiter, such as /: keys with the same part before it lie together, in order. Can only change while the bucket has no keys." }
-        name: { type: string, description: "Ignored, as is configured: what GET shows may be sent back." }
+        placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty." }
+        name: { type: string, description: "Ignored in a request, like configured, so that a GET response can be sent back." }
         configured: { type: boolean }
-        warnings: { type: array, items: { type: string }, description: "Only if there are any, such as fewer nodes than n. Ignored in a request." }
+        warnings: { type: array, items: { type: string }, description: "Present only if there are warnings, such as fewer nodes than n. Ignored in a request." }
         change:
           type: object
-          description: "While other quorums or replicas are on their way: what will be in force, and how many arcs have got there. Ignored in a request."
+          description: "Present while n or the quorums are changing: the target values and the number of arcs that are done. Ignored in a request."
           properties:
             n: { type: integer }
             r: *quorum
@@ -733,7 +732,7 @@ components:
         arcs: { $ref: "#/components/schemas/Count" }
         nodes: { type: array, items: { type: object, additionalProperties: true, required: [id, name, http, peer, zone, weight, reachable, arcs, share] } }
         owners: { $ref: "#/components/schemas/Names" }
-        target: { $ref: "#/components/schemas/Names", description: "Who will own them, while a change runs." }
+        target: { $ref: "#/components/schemas/Names", description: "The future owners, while a change runs." }
         phases: { type: array, items: { enum: [before, write_both, read_new, after] } }
     Place:
       type: object
@@ -780,13 +779,13 @@ components:
       type: object
       required: [hash, epoch, actions, arcs, warnings]
       additionalProperties: true
-      properties: { hash: { $ref: "#/components/schemas/Hex16" }, epoch: { $ref: "#/components/schemas/Count" }, warnings: { type: array }, binding: { type: string, enum: [none, weights, zones, coarse], description: "Why nodes will not hold what their weights ask for: one has a replica of every arc and can have no more, replicas must spread over zones, or there are few arcs for so many nodes (POST /v1/cluster/double)." } }
+      properties: { hash: { $ref: "#/components/schemas/Hex16" }, epoch: { $ref: "#/components/schemas/Count" }, warnings: { type: array }, binding: { type: string, enum: [none, weights, zones, coarse], description: "Why loads do not follow the weights. weights: a node already has a replica of every arc. zones: replicas must be spread across zones. coarse: there are too few arcs for the number of nodes (see POST /v1/cluster/double)." } }
     Applied:
       type: object
       required: [epoch, changed, what]
       properties: { epoch: { $ref: "#/components/schemas/Count" }, changed: { type: boolean }, what: { type: string } }
     NodeDocuments:
-      description: Made by the node that was asked out of what each says of itself. One that does not answer in time is stale and delays nobody.
+      description: Assembled from each node's own report. A node that does not respond in time is marked stale and does not delay the response.
       type: object
       required: [as_of, nodes]
       additionalProperties: true

@@ -3,7 +3,7 @@ rule_files: [ouro.rules.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: a dead node is told after a minute, missing replicas after fifteen
+  - name: a dead node alerts after a minute, missing replicas after fifteen
     interval: 30s
     input_series:
       - {series: 'up{job="ouro",instance="n1"}', values: "1x60"}
@@ -17,17 +17,17 @@ tests:
           - exp_labels: {severity: warning, job: ouro, instance: n2}
             exp_annotations:
               summary: n2 cannot be scraped
-              fix: ouro cluster status; start the node again, or ouro cluster replace
+              fix: Run ouro cluster status. Restart the node, or replace it with ouro cluster replace
       - {eval_time: 10m, alertname: OuroArcsDegraded}
       - eval_time: 20m
         alertname: OuroArcsDegraded
         exp_alerts:
           - exp_labels: {severity: warning, job: ouro}
             exp_annotations:
-              summary: "256 arcs have missed a replica for 15 minutes: one more loss may stop them"
-              fix: ouro cluster replace
+              summary: "256 arcs (partitions) have been under-replicated for 15 minutes; another failure may make them unavailable"
+              fix: Restart the node that is down, or replace it with ouro cluster replace
 
-  - name: a clock that is off is told by its node's name, whoever sees it
+  - name: clock skew names the skewed node, not its observers
     interval: 1m
     input_series:
       - {series: 'ouro_clock_skew_seconds{job="ouro",instance="n1",peer="n2"}', values: "-2x20"}
@@ -42,10 +42,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: ouro, peer: n2}
             exp_annotations:
-              summary: "the clock of n2 is 2s off: last write wins and expiry go by it"
-              fix: timedatectl set-ntp true
+              summary: "The clock of n2 is 2s off, which affects last-writer-wins and TTLs"
+              fix: Synchronize the clock, for example with timedatectl set-ntp true
 
-  - name: requests that fail are told where they are more than one in a hundred
+  - name: failed requests alert above one percent
     interval: 1m
     input_series:
       - {series: 'ouro_http_requests_total{job="ouro",instance="n1",status="2xx"}', values: "0+950x20"}
@@ -56,10 +56,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: ouro}
             exp_annotations:
-              summary: "5% of all requests are answered 5xx"
-              fix: "ouro doctor; the nodes' logs name the requests"
+              summary: "5% of requests fail with a 5xx status"
+              fix: "Run ouro doctor. The failed requests are in the node logs"
 
-  - name: arcs without a majority are critical at once
+  - name: arcs without a majority are critical immediately
     interval: 30s
     input_series:
       - {series: 'ouro_cluster_arcs{job="ouro",instance="n1",state="unavailable"}', values: "0 3x20"}
@@ -69,10 +69,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: ouro}
             exp_annotations:
-              summary: "3 arcs have no majority of their replicas: reads and writes there fail"
-              fix: ouro cluster status
+              summary: "3 arcs (partitions) have lost a majority of their replicas; quorum reads and writes can fail"
+              fix: Run ouro cluster status to find the nodes that are down or behind
 
-  - name: a disk that loses a tenth an hour is told before it is full
+  - name: a filling disk alerts before it is full
     interval: 10m
     input_series:
       - {series: 'ouro_disk_free_bytes{job="ouro",instance="n1"}', values: "1000-10x30"}
@@ -83,11 +83,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: ouro, instance: n1}
             exp_annotations:
-              summary: the disk of n1 will be full within a day
-              fix: add a node, or ouro cluster weight
+              summary: The disk of n1 is predicted to be full within a day
+              fix: Free disk space, add a node, or lower this node's share with ouro cluster weight
       - {eval_time: 4h, alertname: OuroDiskLow}
 
-  - name: a rolling upgrade is no alert, one that stops half way is
+  - name: a rolling upgrade alerts only if it stalls
     interval: 4m
     input_series:
       - {series: 'ouro_build_info{job="ouro",instance="n1",version="1"}', values: "1x500"}
@@ -99,5 +99,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, job: ouro}
             exp_annotations:
-              summary: an upgrade has not been finished for a day
-              fix: install the same version on all nodes
+              summary: Nodes have been running different versions for a day
+              fix: Complete the upgrade on all nodes

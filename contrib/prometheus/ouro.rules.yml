@@ -1,5 +1,5 @@
-# Alerts for an Ouro cluster. Every metric here is in docs/operating/metrics.md (scripts/check_metrics.py looks).
-# Try them: promtool test rules contrib/prometheus/ouro.rules.test.yml
+# Alerting rules for an Ouro cluster. scripts/check_metrics.py checks that every metric is in docs/operating/metrics.md.
+# To test them: promtool test rules contrib/prometheus/ouro.rules.test.yml
 groups:
   - name: ouro-availability
     rules:
@@ -9,43 +9,43 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          fix: "ouro cluster status; start the node again, or ouro cluster replace"
+          fix: "Run ouro cluster status. Restart the node, or replace it with ouro cluster replace"
       - alert: OuroArcsUnavailable
         expr: max by (job) (ouro_cluster_arcs{state="unavailable"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} arcs have no majority of their replicas: reads and writes there fail"
-          fix: "ouro cluster status"
+          summary: "{{ $value }} arcs (partitions) have lost a majority of their replicas; quorum reads and writes can fail"
+          fix: "Run ouro cluster status to find the nodes that are down or behind"
       - alert: OuroArcsDegraded
         expr: max by (job) (ouro_cluster_arcs{state="quorum"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} arcs have missed a replica for 15 minutes: one more loss may stop them"
-          fix: "ouro cluster replace"
+          summary: "{{ $value }} arcs (partitions) have been under-replicated for 15 minutes; another failure may make them unavailable"
+          fix: "Restart the node that is down, or replace it with ouro cluster replace"
       - alert: OuroEpochsDiffer
         expr: max by (job) (ouro_ring_epoch) - min by (job) (ouro_ring_epoch) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "nodes have not agreed on the ring for a minute"
-          fix: "ouro cluster status"
+          summary: "Nodes have been at different metadata epochs for a minute"
+          fix: "Run ouro cluster status to find the nodes that are down or behind"
       - alert: OuroIndeterminateWrites
         expr: sum by (job) (rate(ouro_indeterminate_total[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} writes a second end without anybody knowing whether they happened"
-          fix: "ouro cluster status; look for slow disks and lost connections"
+          summary: "{{ $value }} writes per second have an indeterminate outcome"
+          fix: "Run ouro cluster status, and check for slow disks and broken connections"
       - alert: OuroClockSkew
-        # Whoever is off itself sees all others off: all must say it of one.
+        # A node with a wrong clock sees all its peers as skewed, so all observers must agree.
         expr: min by (job, peer) (abs(ouro_clock_skew_seconds)) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the clock of {{ $labels.peer }} is {{ $value | humanizeDuration }} off: last write wins and expiry go by it"
-          fix: "timedatectl set-ntp true"
+          summary: "The clock of {{ $labels.peer }} is {{ $value | humanizeDuration }} off, which affects last-writer-wins and TTLs"
+          fix: "Synchronize the clock, for example with timedatectl set-ntp true"
       - alert: OuroRequestsFail
         expr: |
           sum by (job) (rate(ouro_http_requests_total{status="5xx"}[5m]))
@@ -53,15 +53,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of all requests are answered 5xx"
-          fix: "ouro doctor; the nodes' logs name the requests"
+          summary: "{{ $value | humanizePercentage }} of requests fail with a 5xx status"
+          fix: "Run ouro doctor. The failed requests are in the node logs"
       - alert: OuroVersionsDiffer
         expr: count by (job) (count by (job, version) (ouro_build_info)) > 1
         for: 24h
         labels: {severity: info}
         annotations:
-          summary: "an upgrade has not been finished for a day"
-          fix: "install the same version on all nodes"
+          summary: "Nodes have been running different versions for a day"
+          fix: "Complete the upgrade on all nodes"
 
   - name: ouro-hints
     rules:
@@ -70,14 +70,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has kept writes for an absent node for more than an hour"
-          fix: "ouro hints list"
+          summary: "{{ $labels.instance }} has hints that are more than an hour old"
+          fix: "Run ouro hints list to find the target node, and restart or replace it"
       - alert: OuroHintsDropped
         expr: sum by (job, instance) (increase(ouro_hints_dropped_total{reason="full"}[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} gave up writes that it kept for an absent node"
-          fix: "anti-entropy brings them once the node is back: ouro repair status"
+          summary: "{{ $labels.instance }} dropped hints because its hint store is full"
+          fix: "Anti-entropy delivers the writes when the target returns. Monitor it with ouro repair status"
 
   - name: ouro-storage
     rules:
@@ -86,28 +86,28 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
-          fix: "add a node, or ouro cluster weight"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk space free"
+          fix: "Free disk space, add a node, or lower this node's share with ouro cluster weight"
       - alert: OuroDiskWillFill
         expr: predict_linear(ouro_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} will be full within a day"
-          fix: "add a node, or ouro cluster weight"
+          summary: "The disk of {{ $labels.instance }} is predicted to be full within a day"
+          fix: "Free disk space, add a node, or lower this node's share with ouro cluster weight"
       - alert: OuroStorageDamaged
         expr: increase(ouro_storage_damages_total[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} found damaged data on its disk"
-          fix: "ouro engine verify; replace the disk"
+          summary: "{{ $labels.instance }} found corrupt data on its disk"
+          fix: "Stop the node and run ouro engine verify. Replace the disk if it is failing"
       - alert: OuroStorageRefusesWrites
         expr: ouro_storage_pressure_ratio >= 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "the {{ $labels.db }} engine of {{ $labels.instance }} takes no writes"
-          fix: "look into the node's log for why"
+          summary: "The {{ $labels.db }} database of {{ $labels.instance }} is rejecting writes"
+          fix: "Check the node's log and its free disk space"
       - alert: OuroSlowWrites
         expr: |
           histogram_quantile(0.99, sum by (job, instance, le)
@@ -115,5 +115,5 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "one in a hundred writes takes {{ $value | humanizeDuration }} on the disk of {{ $labels.instance }}"
-          fix: "look at the disk's latency"
+          summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          fix: "Check the disk's latency and utilization"

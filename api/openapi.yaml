@@ -411,7 +411,7 @@ paths:
       tags: [buckets]
       summary: List the buckets that have been written to
       description: '"buckets": [{"name"}], configured or not, at most 1000 per node. A bucket whose keys were all deleted is listed until it is dropped.'
-      parameters: [{ $ref: "#/components/parameters/node" }]
+      parameters: [{ $ref: "#/components/parameters/node" }, { name: cursor, in: query, schema: { type: string }, description: The cursor of the previous page. }]
       responses: *nodes
   /v1/hot-keys:
     get: { operationId: get_hot_keys, tags: [node], summary: Get the most requested keys, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }

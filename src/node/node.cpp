@@ -238,7 +238,7 @@ class Node::Impl {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request};
+                             config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -272,6 +272,7 @@ class Node::Impl {
                              {},
                              config_.spans,
                              config_.slow_request,
+                             config_.query_plus_literal,
                              &write_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)

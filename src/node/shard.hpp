@@ -79,6 +79,7 @@ class Shard {
     kv::ScrubSchedule scrub = {};
     SpanSink* spans = nullptr;
     Duration slow_request = {};
+    bool query_plus_literal = false;
     const kv::WriteThrottle* write_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;
   };
@@ -97,6 +98,7 @@ class Shard {
     std::vector<std::string> http_names;
     std::size_t transfer_bytes_per_second = 0;
     Duration slow_request{};
+    bool query_plus_literal = false;
   };
   Task<void> change(Terms terms);
 
@@ -163,7 +165,7 @@ class Shard {
   Task<std::string> tell_slow() const;
   Task<std::string> tell_hot_keys() const;
   Task<std::string> tell_liveness() const;
-  Task<std::string> tell_used_buckets() const;
+  Task<std::string> tell_used_buckets(std::string cursor) const;
 
   Parts parts_;
   std::unique_ptr<Timer> beat_timer_;

@@ -58,7 +58,6 @@ test_packages() {
     *) printf '%s\n' "clang the second compiler" "clang-tidy lints C++" ;;
   esac
   echo "curl talks to the servers under test"
-  echo "nginx-light is the reverse proxy of the proxy test"
   echo "git lists the files to lint, and holds the previous release"
   echo "flake8 lints Python"
   echo "mypy checks Python's types"

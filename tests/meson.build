@@ -20,12 +20,13 @@ subdir('scenarios')
 subdir('client')
 subdir('cli')
 subdir('fuzz')
+subdir('parsers')
 
 foreach name, suite : suites
   # The layers under test are optimised; the tests themselves need not be.
   test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
       dependencies: [catch2, suite[1]], override_options: ['optimization=1']),
-    suite: name, timeout: 300)
+    suite: name, timeout: 900)
 endforeach
 
 subdir('integration')

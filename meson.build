@@ -48,6 +48,8 @@ libcrypto = dependency('libcrypto', version: '>=3.0')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
 allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
 here = include_directories('.', 'src')
+# For code off the request path: -O1 compiles faster than -O2.
+light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 
 # The layers, lowest first. A layer may link only what stands above it in this file.
 subdir('base')

@@ -1,5 +1,8 @@
-catch2 = dependency('catch2-with-main', 'catch2')
-catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2)
+# FAST_COMPILE reports an unexpected exception per test case instead of per assertion.
+catch2 = declare_dependency(dependencies: dependency('catch2-with-main', 'catch2'),
+  compile_args: '-DCATCH_CONFIG_FAST_COMPILE')
+catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2,
+  override_options: ['optimization=0'])
 
 # Each folder adds its suites: name: [sources, what it may link]. A unit test links its own layer and
 # none above it.
@@ -22,11 +25,13 @@ subdir('cli')
 subdir('fuzz')
 subdir('parsers')
 
+# The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
+computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios']
 foreach name, suite : suites
-  # The layers under test are optimised; the tests themselves need not be.
+  optimization = name in computing_suites ? light_optimization : ['optimization=0']
   test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
-      dependencies: [catch2, suite[1]], override_options: ['optimization=1']),
-    suite: name, timeout: 900)
+      dependencies: [catch2, suite[1]], override_options: optimization),
+    suite: name, priority: name in computing_suites ? 1 : 0, timeout: 900)
 endforeach
 
 subdir('integration')

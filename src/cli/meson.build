@@ -11,5 +11,6 @@ cli = declare_dependency(
     'commands/operations.cpp', 'commands/scans.cpp', 'commands/serve_flags.cpp', 'commands/shell.cpp', 'commands/top.cpp', 'commands/watch.cpp',
     'commands/used_buckets.cpp',
     'commands/node_compact.cpp',
+    override_options: light_optimization,
     dependencies: [node, client, net, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net])

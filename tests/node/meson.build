@@ -2,7 +2,7 @@
 sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
     'clock_witness.cpp', 'timed_operations.cpp',
-    dependencies: [node, sim, catch2], override_options: ['optimization=1']),
+    dependencies: [node, sim, catch2], override_options: light_optimization),
   dependencies: [node, sim])
 
 suites += {'node': [

@@ -28,5 +28,6 @@ foreach name, suite : suites
     suite: name, timeout: 300)
 endforeach
 
+subdir('compat')
 subdir('integration')
 subdir('lint')

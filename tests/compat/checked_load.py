@@ -1,0 +1,195 @@
+"""Clients that put, delete, get and send batches, and check every result against their history."""
+import collections
+import json
+import random
+import threading
+import time
+
+import servers
+
+# The first has strict quorums, so every read must see the last acknowledged write. The second has
+# the default sloppy quorums, which promise that only once hints are delivered.
+STRICT, SLOPPY = "strict", "sloppy"
+KINDS = ("get", "put", "delete", "batch")
+KEYS_PER_BUCKET = 60
+BATCH_SIZE = 8
+
+
+class History:
+    """What a read of one key may return. Writes are numbered, and a value holds its number."""
+
+    def __init__(self):
+        self.context = None
+        self.acknowledged, self.exists = 0, False
+        # Writes with an unknown outcome may take effect at any later time, or never.
+        self.uncertain_puts, self.last_uncertain_delete = set(), 0
+
+    def violation(self, found):
+        allowed = self.uncertain_puts | ({self.acknowledged} if self.exists else set())
+        if not found <= allowed:
+            return "a replaced or deleted value is back"
+        superseded = max([self.last_uncertain_delete, *found]) > self.acknowledged
+        if self.exists and self.acknowledged not in found and not superseded:
+            return "an acknowledged write is missing"
+        return None
+
+
+def value_of(number):
+    return f"{number} {'x' * (number % 500)}"
+
+
+def numbers_in(result):
+    """The write numbers in the result of a get; -1 stands for a corrupted value."""
+    values = [result] if result["status"] == 200 else result.get("values", [])
+    numbers = [(value["value"], value["value"].partition(" ")[0]) for value in values]
+    return {int(number) if number.isdigit() and text == value_of(int(number)) else -1
+            for text, number in numbers}
+
+
+def send_single(node, operation):
+    """Sends one operation as a request of its own, and returns its result as a batch would."""
+    headers = {"Ouro-Context": operation["context"]} if "context" in operation else {}
+    response = node.ask(operation["op"].upper(), f"/v1/kv/{operation['bucket']}/{operation['key']}",
+                        operation.get("value"), headers)
+    body = response.json() if response.status >= 300 else {"value": response.body.decode()}
+    return {**body, "status": response.status, "context": response.headers.get("ouro-context")}
+
+
+def send_batch(node, operations):
+    response = node.ask("POST", "/v1/batch", json.dumps({"ops": operations}), servers.JSON)
+    document = response.json()
+    return document["results"] if response.status == 200 else [document] * len(operations)
+
+
+class Client(threading.Thread):
+    """The only writer of its keys. It sends each request to a random node."""
+
+    def __init__(self, index, load):
+        super().__init__(daemon=True)
+        self.index, self.load, self.random = index, load, random.Random(index)
+        self.reused_keys = [(bucket, f"c{index}-{i}")
+                            for bucket in (STRICT, SLOPPY) for i in range(KEYS_PER_BUCKET)]
+        self.histories, self.number = collections.defaultdict(History), 0
+        self.succeeded = collections.Counter()  # by node name and kind of request
+
+    def run(self):
+        try:
+            while not self.load.stopping.is_set():
+                self.step(self.random.choice(self.load.nodes))
+                time.sleep(0.01)
+        except Exception as error:
+            self.load.violations.append(f"client {self.index} failed: {error!r}")
+            raise
+
+    def step(self, node):
+        kind = self.random.choices(KINDS, (3, 3, 1, 2))[0]
+        names = self.random.sample(self.reused_keys, BATCH_SIZE if kind == "batch" else 1)
+        if kind != "batch":
+            self.send(node, kind, [self.operation(kind, *names[0])])
+            return
+        operations = [self.operation(self.random.choices(KINDS[:3], (2, 5, 1))[0], *name)
+                      for name in names]
+        # A key that is written once shows a loss that a later write would hide.
+        new = (self.random.choice((STRICT, SLOPPY)), f"c{self.index}-once-{self.number}")
+        self.send(node, kind, [*operations, self.operation("put", *new)])
+
+    def operation(self, kind, bucket, key):
+        self.number += 1
+        operation = {"op": kind, "bucket": bucket, "key": key}
+        context = self.histories[bucket, key].context
+        if kind == "put":
+            operation["value"] = value_of(self.number)
+        if kind != "get" and context:
+            operation["context"] = context
+        return self.number, operation
+
+    def send(self, node, kind, numbered):
+        operations = [operation for _, operation in numbered]
+        # A kept connection would be retried after a failure, which could apply a write twice.
+        connection = node.clone()
+        try:
+            results = (send_batch(connection, operations) if kind == "batch"
+                       else [send_single(connection, operations[0])])
+        except servers.TRANSPORT_ERRORS:
+            results = [{"status": 503}] * len(operations)
+        connection.disconnect()
+        outcomes = [self.note(node, number, operation, result)
+                    for (number, operation), result in zip(numbered, results, strict=True)]
+        self.succeeded[node.name, kind] += all(outcomes)
+
+    def note(self, node, number, operation, result):
+        """Adds a result to the key's history, and returns whether the operation succeeded."""
+        name, kind, status = (operation["bucket"], operation["key"]), operation["op"], result["status"]
+        history = self.histories[name]
+        succeeded = status <= 300 or (status == 404 and kind != "put")
+        if not succeeded:
+            if status not in (503, 504) and result.get("code") != "stale_epoch":
+                self.load.violations.append(f"{kind} {name} on {node.name}: {result}")
+            if kind == "put":
+                history.uncertain_puts.add(number)
+            elif kind == "delete":
+                history.last_uncertain_delete = number
+        elif kind != "get":
+            history.acknowledged, history.exists = number, kind == "put"
+            history.context = result.get("context") or history.context
+        elif operation["bucket"] == STRICT:
+            self.check(node, name, result)
+        return succeeded
+
+    def check(self, node, name, result):
+        history, found = self.histories[name], numbers_in(result)
+        if violation := history.violation(found):
+            self.load.violations.append(
+                f"{name} on {node.name}: {violation}: found {found}, history {vars(history)}")
+
+
+class CheckedLoad:
+    def __init__(self, nodes, clients=2):
+        self.nodes = list(nodes)  # clients are sent to these; replaced as a whole
+        self.violations, self.stopping = [], threading.Event()
+        self.clients = [Client(index, self) for index in range(clients)]
+
+    def start(self):
+        self.nodes[0].call("PUT", f"/v1/buckets/{STRICT}", {"sloppy": False})
+        servers.wait_until_connected(self.nodes)
+        for client in self.clients:
+            client.start()
+
+    def stop(self):
+        self.stopping.set()
+        for client in self.clients:
+            if client.is_alive():
+                client.join()
+
+    def succeeded(self, node, kind):
+        return sum(client.succeeded[node.name, kind] for client in self.clients)
+
+    def wait_for_progress(self, count=3):
+        """Waits until every kind of request has succeeded again through every node."""
+        goals = {(node, kind): self.succeeded(node, kind) + count
+                 for node in self.nodes for kind in KINDS}
+
+        def lacking():
+            return [(node.name, kind) for (node, kind), goal in goals.items()
+                    if self.succeeded(node, kind) < goal]
+
+        servers.wait_until(lambda: self.violations or not lacking(),
+                           lambda: f"these requests succeed: {lacking()}")
+        assert not self.violations, "\n".join(self.violations[:20])
+
+    def verify(self):
+        """Stops the clients, checks every key through every node, and returns the key count."""
+        self.stop()
+        for node in self.nodes:
+            servers.synchronize(node)
+        keys = [(client, name) for client in self.clients for name in client.histories]
+        for node in self.nodes:
+            for first in range(0, len(keys), 100):
+                # With r=1 a replica responds from its own copy, so all copies are checked.
+                results = node.batch([{"op": "get", "bucket": bucket, "key": key, "r": 1, "pr": 1}
+                                      for _, (bucket, key) in keys[first:first + 100]])
+                for (client, name), result in zip(keys[first:first + 100], results, strict=True):
+                    assert result["status"] in (200, 300, 404), (name, result)
+                    client.check(node, name, result)
+        assert not self.violations, "\n".join(self.violations[:20])
+        return len(keys)

@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""Prints the interface of a release: one fact per line, under the stage that shows it.
+
+usage: tests/compat/interface.py BINARY SOURCES > tests/golden/interface-VERSION.txt
+"""
+import json
+import os
+import pathlib
+import sys
+import tempfile
+
+import servers
+from declared_interface import command_facts, setting_facts, source_error_facts
+from observed_interface import UNPROVOKED_ERRORS, Observer
+
+RECORDING_RUNS = 4
+SETTLING_SECONDS = 10
+
+
+def collect(binary, sources, is_complete, settling_seconds=0):
+    """The facts of a binary by stage; see Observer for the last two parameters."""
+    golden = servers.ROOT / "tests" / "golden" / "cluster-0.1.0" / "expected.json"
+    values = json.loads(golden.read_text())["joiner_settings"]
+    declared = (command_facts(servers.run(binary, "completion", "fish").stdout.decode())
+                | setting_facts(binary, values) | source_error_facts(sources, UNPROVOKED_ERRORS))
+    with tempfile.TemporaryDirectory(prefix="ouro-interface-") as root:
+        nodes = servers.new_servers(root, ["n1", "n2", "n3"])
+        try:
+            observer = Observer(binary, nodes, is_complete, settling_seconds)
+            return {"declared": declared, **observer.observe()}
+        finally:
+            for node in nodes:
+                node.kill()
+
+
+def parse(text):
+    stages = {}
+    for line in filter(None, text.splitlines()):
+        if line.startswith("["):
+            facts = stages[line.strip("[]")] = set()
+        else:
+            facts.add(line)
+    return stages
+
+
+def removed(released, current):
+    """The released facts that no stage of the current build shows. Additions do not matter."""
+    return sorted(set().union(*released.values()) - set().union(*current.values()))
+
+
+def without_implied(facts):
+    """Leaves out a field's bare line if its type or a field inside it is listed."""
+    implied = {fact[:i] for fact in facts if fact.startswith("field ")
+               for i, character in enumerate(fact) if character in " .["}
+    return facts - implied
+
+
+def record(binary, sources):
+    """Lists only what every run shows in a steady state, so that the test is not a race."""
+    runs = [collect(binary, sources, lambda stage, facts: True, SETTLING_SECONDS)
+            for _ in range(RECORDING_RUNS)]
+    listed = set()
+    for stage in runs[0]:
+        facts = set.intersection(*(run[stage] for run in runs)) - listed
+        listed |= facts
+        print(f"[{stage}]", *sorted(without_implied(facts)), sep="\n")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    record(os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2]))

@@ -1,0 +1,289 @@
+#!/usr/bin/env python3
+"""Writes a golden cluster: three data directories, and what a client got from them.
+
+usage: tests/compat/make_golden.py BINARY DIRECTORY
+
+The nodes run with their clocks set to 2025-01-01, which needs a C compiler. Short TTLs, hints and
+cursors are then already old wherever golden_test.py runs, so its result does not depend on the date.
+"""
+import base64
+import json
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import time
+
+import servers
+from stored_values import bytes_of, escape, read_values
+
+# A restarted node dials its former addresses. These ports are above those that other tests choose
+# and those that Linux gives to clients.
+FIRST_PORT = 61770
+WRITTEN_AT = 1_735_689_600  # 2025-01-01
+LONGEST_TTL = 999_999_999
+
+# A node that is started under libfaketime hangs.
+CLOCK_SOURCE = """\
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec* now) {
+  const int result = syscall(SYS_clock_gettime, clock, now);
+  if (result == 0 && clock == CLOCK_REALTIME) now->tv_sec += SHIFT;
+  return result;
+}
+"""
+
+BUCKETS = {
+    "carts": {"placement": "/", "require_context": True, "siblings_max": 8, "value_max": 4096},
+    "events": {"watch": True},
+    "latest": {"conflict": "lww", "durability": "os"},
+    "pair": {"n": 2, "r": 1, "w": 2, "pr": 1, "pw": 1, "sloppy": False},
+    "sessions": {"ttl": LONGEST_TTL},
+    "single": {"n": 1},
+    "emptied": {"w": 3},
+}
+
+# Every setting, with a value other than its default where that is safe.
+JOINER_CONFIG = """\
+data_dir = "/var/lib/ouro"
+http_port = 8080
+peer_port = 8180
+bind = "127.0.0.2"
+insecure = true
+join = ["127.0.0.1:61771", "127.0.0.1:61773"]
+http_names = ["db.example"]
+read_only = true
+name = "n4"
+zone = "rack-b"
+weight = 3
+advertise = "127.0.0.3"
+loops = 2
+memory_mib = 256
+memtable_mib = 16
+scrub_mib_per_second = 0
+transfer_mib_per_second = 64
+drain_seconds = 9
+log_level = "warn"
+log_format = "json"
+slow_request_ms = 250
+trace_endpoint = "http://127.0.0.1:61779"
+trace_one_in = 10
+"""
+
+
+def encode(data):
+    return base64.b64encode(data).decode()
+
+
+class Writer:
+    """Writes through one node and remembers which values each key must have."""
+
+    def __init__(self, server):
+        self.server, self.values = server, {}
+
+    def send(self, operation, bucket, key, **fields):
+        key = key if isinstance(key, bytes) else key.encode()
+        name = {"bucket": bucket, "key_base64": encode(key)}
+        [result] = self.server.batch([{"op": operation, **name, **fields}])
+        assert result["status"] < 300, (bucket, key, result)
+        return self.values.setdefault((bucket, key), []), result
+
+    def put(self, bucket, key, value, sibling=False, **fields):
+        value = value if isinstance(value, bytes) else value.encode()
+        values, result = self.send("put", bucket, key, value_base64=encode(value), **fields)
+        values[:] = (values if sibling else []) + [value]
+        return result["context"]
+
+    def delete(self, bucket, key, **fields):
+        self.send("delete", bucket, key, **fields)[0].clear()
+
+    def put_concurrently(self, bucket, key, values, siblings=True):
+        context = self.put(bucket, key, "common ancestor")
+        for i, value in enumerate(values):
+            self.put(bucket, key, value, sibling=siblings and i > 0, context=context)
+
+    def drop(self, bucket, query=""):
+        self.server.call("DELETE", f"/v1/buckets/{bucket}{query}")
+        for (name, _), values in self.values.items():
+            if name == bucket:
+                values.clear()
+
+    def record(self):
+        """What the node returns for every key, after checking it against what was written."""
+        records = []
+        for (bucket, key), written in self.values.items():
+            values = read_values(self.server, bucket, escape(key))
+            assert sorted(map(bytes_of, values)) == sorted(written), (bucket, key, values, written)
+            records.append({"bucket": bucket, "key": escape(key), "values": values})
+        return records
+
+
+def write_every_kind(writer, place):
+    """One key of each kind; `place` keeps the rounds apart."""
+    writer.put("plain", f"{place}/text", "olá", content_type="text/plain; charset=utf-8")
+    writer.put("plain", f"{place}/empty", "")
+    writer.put("plain", place.encode() + b"/\x00\xff key", bytes(range(256)))
+    writer.put("plain", f"{place}/meta", "{}", content_type="application/json",
+               meta={"author": "Ana", "revision": "7"})
+    writer.put("plain", f"{place}/idempotent", "once", idempotency_key=f"{place}-1")
+    writer.put("plain", f"{place}/long-ttl", "stays", ttl=LONGEST_TTL)
+    writer.put("plain", f"{place}/short-ttl", "expires", ttl=3600)
+    writer.put_concurrently("plain", f"{place}/siblings", ["left", "middle", "right"])
+    writer.put("plain", f"{place}/deleted", "goes")
+    writer.delete("plain", f"{place}/deleted", idempotency_key=f"{place}-2")
+    writer.put_concurrently("latest", place, ["loses", "wins"], siblings=False)
+    writer.put("sessions", place, "has the bucket's TTL")
+    for user in ("ann", "bob"):
+        writer.put("carts", f"{user}/{place}", "milk")
+    writer.put("pair", place, "two replicas")
+    for number in range(4):
+        writer.put("single", f"{place}{number}", "one replica")
+        writer.put("events", f"{place}{number}", "watched")
+
+
+def flush(writer, nodes):
+    """Fills the memtables with a compressible value until every node has written SSTables."""
+    def flushed():
+        writer.put("filler", "filler", bytes(16 << 10), w=3)
+        return all(any((node.root / node.name / "data").glob("*.sst")) for node in nodes)
+
+    servers.wait_until(flushed, "every node has flushed")
+    writer.delete("filler", "filler")
+
+
+def write_with_all_nodes_up(writer, nodes):
+    """Returns the tokens that a client holds across the upgrade."""
+    server = writer.server
+    for bucket, properties in BUCKETS.items():
+        server.call("PUT", f"/v1/buckets/{bucket}", properties)
+    server.call("PUT", "/v1/buckets", {"defaults": {"siblings_max": 32}})
+    servers.wait_until_connected(nodes)
+    write_every_kind(writer, "table")
+    for bucket, key in (("plain", "replaced"), ("plain", "removed"), ("plain", "hinted-delete"),
+                        ("dropped", "old"), ("emptied", "old")):
+        writer.put(bucket, key, "in an SSTable")
+    for number in range(10):
+        writer.put("paged", f"key{number}", str(number))
+    flush(writer, nodes)
+
+    watch = server.call("GET", "/v1/watch/events?feed=longpoll&since=now&timeout=1000")
+    write_every_kind(writer, "log")
+    writer.put("plain", "replaced", "in the log")
+    writer.delete("plain", "removed")
+    writer.delete("events", "table0")
+    writer.drop("dropped")
+    writer.drop("emptied", "?keep=properties")
+    writer.put("emptied", "new", "written after the bucket was emptied")
+    # Only a batch can store this name, which is not valid in a header.
+    server.batch([{"op": "put", "bucket": "odd", "key": "meta", "value": "readable",
+                   "meta": {"first name": "Ana"}}])
+    unseen = server.get("cart", "contexts").headers["ouro-context"]
+    context = writer.put("contexts", "cart", "covered by the context", context=unseen)
+    writer.put("contexts", "cart", "not covered", sibling=True, context=unseen)
+    pages = {order: server.call("GET", f"/v1/kv/paged?order={order}&limit=4")
+             for order in ("key", "token")}
+    return {"context": context, "watch_cursor": watch["cursor"],
+            "list_pages": {order: {"keys": [item["key"] for item in page["items"]],
+                                   "cursor": page["cursor"]} for order, page in pages.items()}}
+
+
+def write_hints(writer, down):
+    """Returns the keys whose only copy is a hint."""
+    writer.put("plain", "hinted", "two replicas and a hint")
+    writer.delete("plain", "hinted-delete")
+    keys = [key for key in (f"hinted{number}" for number in range(12))
+            if writer.server.call("GET", f"/v1/ring/locate/single/{key}")["primary"] == down.name]
+    assert keys
+    for key in keys:
+        writer.put("single", key, "only in a hint")
+    return keys
+
+
+def output_of(process):
+    assert process.returncode == 0, process
+    return process.stdout
+
+
+def clock_in_the_past(directory):
+    """Builds a library that shifts the wall clock, and returns the variable that loads it."""
+    source, library = directory / "clock.c", directory / "clock.so"
+    source.write_text(CLOCK_SOURCE)
+    output_of(servers.run("cc", "-shared", "-fPIC", f"-DSHIFT={WRITTEN_AT - int(time.time())}",
+                          source, "-o", library))
+    return {"LD_PRELOAD": str(library)}
+
+
+def write_cluster(binary, nodes, output):
+    """Runs the cluster, ends it, and returns what golden_test.py must find."""
+    servers.write_founder_configs(nodes, "memory_mib = 64\nmemtable_mib = 1\n")
+    servers.start(nodes, binary, **clock_in_the_past(nodes[0].root))
+    first, second, down = nodes
+    writer = Writer(first)
+    expected = write_with_all_nodes_up(writer, nodes)
+    buckets = first.call("GET", "/v1/buckets")
+    expected.update(defaults=buckets["defaults"], buckets=buckets["buckets"],
+                    owners=first.call("GET", "/v1/ring")["owners"], first_port=FIRST_PORT)
+    for node in nodes:
+        servers.synchronize(node)
+    before = writer.record()
+
+    down.stop()
+    servers.wait_until(lambda: not first.call("GET", "/v1/cluster")["members"][2]["reachable"],
+                       f"{down.name} is unreachable")
+    writer.values.clear()
+    expected["only_in_hints"] = write_hints(writer, down)
+    keys = {(record["bucket"], record["key"]): record for record in before + writer.record()}
+    expected["keys"] = list(keys.values())
+    (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain")))
+    servers.wait_until(lambda: first.metric("ouro_hints") + second.metric("ouro_hints")
+                       >= 2 + len(expected["only_in_hints"]), "the hints are stored")
+    # SIGKILL, so that these two must recover from their write-ahead logs.
+    first.kill()
+    second.kill()
+    return expected
+
+
+def write_configs(binary, output):
+    """Returns the settings that the binary reads from the joiner's file."""
+    (output / "sample.toml").write_bytes(output_of(servers.run(binary, "config", "sample")))
+    (output / "joiner.toml").write_text(JOINER_CONFIG)
+    shown = servers.run(binary, "config", "show", "--json", "--config", output / "joiner.toml")
+    settings = json.loads(output_of(shown))["settings"]
+    assert all(setting["origin"] == "file" for setting in settings), "JOINER_CONFIG is incomplete"
+    return {setting["name"]: setting["value"] for setting in settings}
+
+
+def format_expected(expected):
+    """JSON with one key or bucket per line."""
+    def format_value(value):
+        if isinstance(value, list) and isinstance(value[0], dict):
+            return "[\n    " + ",\n    ".join(map(json.dumps, value)) + "\n  ]"
+        return json.dumps(value)
+
+    fields = (f'  "{name}": {format_value(value)}' for name, value in expected.items())
+    return "{\n" + ",\n".join(fields) + "\n}\n"
+
+
+def main(binary, output):
+    output.mkdir()
+    with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
+        nodes = servers.new_servers(root, ["n1", "n2", "n3"], FIRST_PORT)
+        try:
+            expected = write_cluster(binary, nodes, output)
+        finally:
+            for node in nodes:
+                node.kill()
+        for node in nodes:
+            shutil.copytree(node.root / node.name, output / node.name)
+            shutil.copy(node.config, output)
+    expected["joiner_settings"] = write_configs(binary, output)
+    (output / "expected.json").write_text(format_expected(expected))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or os.path.exists(sys.argv[2]):
+        sys.exit(f"{__doc__}\nDIRECTORY must not exist.")
+    main(os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2]).resolve())

@@ -1,0 +1,189 @@
+"""`ouro serve` processes whose binary can change from one start to the next."""
+import http.client
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "integration"))
+
+import cluster  # noqa: E402
+
+# Responses of other versions, and requests that are wrong on purpose, are not part of the contract.
+cluster.Record.path = None
+
+CURRENT = os.path.abspath(cluster.OURO)
+HOST = "127.0.0.1"
+OLD_LEVEL, NEW_LEVEL = 1, 2  # the feature levels of the release and of the current build
+WAIT_SECONDS = 120
+JSON = {"Content-Type": "application/json"}
+TRANSPORT_ERRORS = (OSError, http.client.HTTPException)
+
+free_ports, main = cluster.free_ports, cluster.main
+
+
+def wait_until(holds, what, seconds=WAIT_SECONDS):
+    """Polls `holds` and returns its first true result. `what` may be a function."""
+    end = time.monotonic() + seconds
+    while not (result := holds()):
+        if time.monotonic() > end:
+            raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
+        time.sleep(0.1)
+    return result
+
+
+def run(binary, *arguments, cwd=None, **environment):
+    """Runs a command to its end, unaffected by the caller's OURO_* variables."""
+    return subprocess.run([binary, *map(str, arguments)], stdin=subprocess.DEVNULL, cwd=cwd,
+                          capture_output=True, timeout=WAIT_SECONDS, check=False,
+                          env=environment_with(environment))
+
+
+def environment_with(variables):
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("OURO_")}
+    return {**inherited, **variables}
+
+
+class Server(cluster.Node):
+    """One node with its configuration in ROOT/NAME.toml, data in ROOT/NAME and log in ROOT/NAME.log."""
+
+    def __init__(self, root, name, port):
+        super().__init__(name, HOST, port)
+        self.root, self.peer_port = pathlib.Path(root), port + 1
+        self.address = f"{HOST}:{port}"
+        self.config, self.log = self.root / f"{name}.toml", self.root / f"{name}.log"
+        self.binary = self.process = None
+
+    def launch(self, binary, **environment):
+        self.binary = binary
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [binary, "serve", "--config", self.config.name], cwd=self.root, stdout=log,
+                stderr=log, stdin=subprocess.DEVNULL, env=environment_with(environment))
+
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def is_ready(self):
+        try:
+            return self.ask("GET", "/readyz").status == 200
+        except TRANSPORT_ERRORS:
+            return False
+
+    def wait_until_ready(self):
+        wait_until(lambda: not self.is_running() or self.is_ready(),
+                   lambda: f"{self.name} is ready\n{self.log_tail()}")
+        assert self.is_running(), (f"{self.name} exited with {self.process.returncode}\n"
+                                   f"{self.log_tail()}")
+
+    def stop(self):
+        """Shuts the node down as a service manager does, and requires a clean exit."""
+        self.disconnect()
+        self.process.send_signal(signal.SIGTERM)
+        code = self.process.wait(WAIT_SECONDS)
+        assert code == 0, f"{self.name} exited with {code}\n{self.log_tail()}"
+
+    def kill(self):
+        self.disconnect()
+        if self.is_running():
+            self.process.kill()
+            self.process.wait()
+
+    def log_tail(self):
+        return self.log.read_text(errors="replace")[-3000:]
+
+    def call(self, method, target, document=None):
+        """Sends an optional JSON body, requires success, and returns the response's JSON."""
+        body, headers = (None, {}) if document is None else (json.dumps(document), JSON)
+        response = self.ask(method, target, body, headers)
+        assert response.status < 300, f"{method} {target} on {self.name}: {response!r}"
+        return response.json() if response.body else None
+
+    def batch(self, operations):
+        return self.call("POST", "/v1/batch", {"ops": operations})["results"]
+
+    def command(self, *arguments):
+        """Runs `ouro ARGUMENTS` with this node's binary against this node."""
+        return run(self.binary, *arguments, "--node", self.address)
+
+    def metric(self, name):
+        """The sum of a metric's samples."""
+        text = self.ask("GET", "/metrics").body.decode()
+        return sum(map(float, re.findall(rf"^{name}(?:\{{.*\}})? (\S+)$", text, re.M)))
+
+    def feature_level(self):
+        return self.call("GET", "/v1/cluster")["feature_level"]
+
+
+def new_servers(root, names, first_port=None):
+    """Servers on consecutive pairs of ports, by default free ones."""
+    first_port = first_port or free_ports(2 * len(names))
+    return [Server(root, name, first_port + 2 * i) for i, name in enumerate(names)]
+
+
+def write_founder_configs(founders, settings=""):
+    members = "".join(
+        f'\n[[node]]\nid = {i + 1}\nname = "{server.name}"\nhost = "{HOST}"\n'
+        f"http_port = {server.port}\npeer_port = {server.peer_port}\n"
+        for i, server in enumerate(founders))
+    for server in founders:
+        server.config.write_text(
+            f'self = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n{settings}\n'
+            f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = 64\nn = 3\nr = 0\nw = 0\n{members}')
+
+
+def write_joiner_config(server, member):
+    server.config.write_text(
+        f'name = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n'
+        f"http_port = {server.port}\npeer_port = {server.peer_port}\n"
+        f'join = ["{HOST}:{member.peer_port}"]\n')
+
+
+def start(servers, binary, **environment):
+    """Starts the servers together and waits until each is ready."""
+    for server in servers:
+        server.launch(binary, **environment)
+    for server in servers:
+        server.wait_until_ready()
+
+
+def wait_until_connected(servers):
+    """Waits until each server reaches all the others, knows a leader, and has the same epoch."""
+    names = {server.name for server in servers}
+
+    def connected():
+        states = [server.call("GET", "/v1/cluster") for server in servers]
+        return len({state["epoch"] for state in states}) == 1 and all(
+            state["metadata"]["leader"] in names
+            and names <= {member["name"] for member in state["members"]
+                          if member["reachable"] and member["liveness"]["state"] == "alive"}
+            for state in states)
+
+    wait_until(connected, lambda: "the nodes reach each other\n" + servers[0].log_tail())
+
+
+def synchronize(server):
+    """Waits until a server has every write that the others have now."""
+    def synchronized():
+        body = json.dumps({"target": server.name, "timeout_ms": 10000})
+        return server.ask("POST", "/v1/hints/sync", body, JSON).status == 200
+
+    wait_until(synchronized, lambda: f"{server.name} has every write\n{server.log_tail()}")
+
+
+def raise_feature_level(servers, level):
+    """Raises the level, retrying until every node's new version is registered."""
+    attempts = []
+
+    def raised():
+        attempts.append(servers[0].command("cluster", "feature-level", level))
+        return attempts[-1].returncode == 0
+
+    wait_until(raised, lambda: f"the feature level is raised: {attempts[-1]}")
+    wait_until(lambda: all(server.feature_level() == level for server in servers),
+               f"every node reports feature level {level}")

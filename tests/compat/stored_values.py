@@ -1,0 +1,38 @@
+"""Reads a key as a client does, in a form that can be recorded and compared."""
+import base64
+import urllib.parse
+
+HEADERS = {"etag": "etag", "content-type": "content_type", "last-modified": "last_modified",
+           "ouro-expires": "expires"}
+SIBLING_FIELDS = (*HEADERS.values(), "meta", "value", "value_base64")
+META = "ouro-meta-"
+
+
+def escape(key):
+    return urllib.parse.quote(key)
+
+
+def value_field(data):
+    try:
+        return {"value": data.decode()}
+    except UnicodeDecodeError:
+        return {"value_base64": base64.b64encode(data).decode()}
+
+
+def bytes_of(item, field="value"):
+    return item[field].encode() if field in item else base64.b64decode(item[f"{field}_base64"])
+
+
+def read_values(server, bucket, escaped_key, query=""):
+    """The values of a key with all that is stored beside them; none if it does not exist."""
+    response = server.get(escaped_key, bucket, query)
+    if response.status == 404:
+        return []
+    if response.status == 300:
+        return [{name: sibling[name] for name in SIBLING_FIELDS if name in sibling}
+                for sibling in response.json()["values"]]
+    assert response.status == 200, f"{bucket}/{escaped_key} on {server.name}: {response!r}"
+    headers = response.headers
+    value = {field: headers[header] for header, field in HEADERS.items() if header in headers}
+    meta = {name[len(META):]: text for name, text in headers.items() if name.startswith(META)}
+    return [{**value, **({"meta": meta} if meta else {}), **value_field(response.body)}]

@@ -34,5 +34,6 @@ foreach name, suite : suites
     suite: name, priority: name in computing_suites ? 1 : 0, timeout: 900)
 endforeach
 
+subdir('compat')
 subdir('integration')
 subdir('lint')

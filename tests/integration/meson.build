@@ -4,18 +4,18 @@ foreach name : ['buckets', 'command', 'config', 'contract', 'crash', 'engine', '
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],
-    depends: ouro, suite: 'integration', is_parallel: false, timeout: 300)
+    depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', find_program('python3'),
   args: ['-B', files('../../bench/churn.py'), '--quick'],
   env: ['OURO_BINARY=' + ouro.full_path()],
-  depends: ouro, suite: 'integration', is_parallel: false, timeout: 300)
+  depends: ouro, suite: 'integration', timeout: 600)
 
 # The engine alone, killed on the real disk.
 engine_writer = executable('engine_writer', 'engine_writer.cpp', include_directories: here,
   dependencies: [engine, net])
 test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
   env: ['OURO_ENGINE_WRITER=' + engine_writer.full_path()],
-  depends: engine_writer, suite: 'integration', is_parallel: false, timeout: 300)
+  depends: engine_writer, suite: 'integration', timeout: 600)

@@ -121,6 +121,14 @@ TEST_CASE("the history shows the series that are asked for") {
   CHECK(some["t"] == json::parse("[100]"));
 }
 
+TEST_CASE("the history resolves CPU usage to a thousandth of a core") {
+  History history;
+  Row row;
+  row[Series::cpu] = 0.0374;
+  history.add(100, row);
+  CHECK(json::parse(history_json(history, 1, "cpu"))["series"]["cpu"] == json::parse("[0.037]"));
+}
+
 TEST_CASE("what the hints' document says is understood, and nonsense is nothing") {
   const HintsOwed owed = parse_hints(
       R"({"targets":[{"node":"n3","hints":2,"bytes":30}],

@@ -9,9 +9,10 @@ namespace {
 
 using kv::Operation;
 
-// Three digits are more than anybody reads, and make rows short.
+// Rounds to keep rows short. Small values keep three decimals: CPU usage is a fraction of a core.
 Json short_number(double value) {
-  const double rounded = value < 1e6 ? std::round(value * 10) / 10 : std::round(value);
+  const double scale = value < 10 ? 1000 : 10;
+  const double rounded = value < 1e6 ? std::round(value * scale) / scale : std::round(value);
   if (rounded == std::floor(rounded)) return static_cast<std::int64_t>(rounded);
   return rounded;
 }

@@ -97,7 +97,7 @@ describe('the dashboard', () => {
   it('foresees what failures would do, without asking the cluster', async () => {
     const page = await open('ring');
     await page.getByLabel('n1', { exact: true }).check();
-    await page.getByText('Every key could still be read and written; 256 arcs would have a replica less.').waitFor();
+    await page.getByText('All keys would stay available; 256 arcs would be under-replicated.').waitFor();
     await page.getByLabel('n2', { exact: true }).check();
     await page.getByText('256 arcs of 256 would have no quorum.').waitFor();
     await page.close();
@@ -108,7 +108,7 @@ describe('the dashboard', () => {
     await put('porto', '{"name":"Porto"}', { 'Ouro-Context': context });
     await put('porto', '{"name":"Oporto"}', { 'Ouro-Context': context }, 1);
     const page = await open('data?bucket=cities&key=porto');
-    await page.getByRole('article').filter({ hasText: '"Porto"' }).getByRole('button', { name: 'Keep this one' }).click();
+    await page.getByRole('article').filter({ hasText: '"Porto"' }).getByRole('button', { name: 'Keep this value' }).click();
     await page.getByRole('button', { name: 'Edit' }).waitFor();
     const answer = await demo.ask('/v1/kv/cities/porto', {}, 2);
     assert.deepEqual([answer.status, await answer.json()], [200, { name: 'Porto' }]);
@@ -117,18 +117,31 @@ describe('the dashboard', () => {
 
   it('writes and deletes', async () => {
     const page = await open('data?bucket=cities&key=braga');
-    await page.getByRole('button', { name: 'Create it' }).click();
+    await page.getByRole('button', { name: 'Create' }).click();
     await page.getByRole('textbox', { name: 'Value' }).fill('{"name":"<img src=x onerror=alert(1)>"}');
-    await page.getByRole('button', { name: 'Write' }).click();
+    await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: 'Delete' }).waitFor();
     assert.equal(await page.locator('main img').count(), 0); // a value is text, never a part of the page
     assert.equal((await demo.ask('/v1/kv/cities/braga')).status, 200);
     await page.getByRole('button', { name: 'Delete' }).click();
     assert.equal((await demo.ask('/v1/kv/cities/braga')).status, 200); // it asks first
-    await page.getByRole('button', { name: 'Delete it for good' }).click();
+    await page.getByRole('button', { name: 'Confirm delete' }).click();
     await page.getByText('cities has no such key.').waitFor();
     assert.equal((await demo.ask('/v1/kv/cities/braga')).status, 404);
     await page.close();
+  });
+
+  it('shows a tapped key on the first screen of a phone', async () => {
+    const ops = Array.from({ length: 80 }, (_, i) => ({ op: 'put', bucket: 'long', key: `k${100 + i}`, value: `value ${i}` }));
+    assert.ok((await demo.ask('/v1/batch', { method: 'POST', body: JSON.stringify({ ops }) })).ok);
+    const context = await browser.newContext({ viewport: { width: 390, height: 700 } });
+    const page = await open('data?bucket=long', { context });
+    await page.getByRole('link', { name: 'k140' }).click();
+    const { y } = await page.getByText('value 40').boundingBox();
+    assert.ok(y > 0 && y < 650, `the value is at ${y}`);
+    await page.getByRole('link', { name: 'Back to long' }).click();
+    await page.getByRole('link', { name: 'k179' }).waitFor();
+    await context.close();
   });
 
   const looks = { light: { colorScheme: 'light' }, dark: { colorScheme: 'dark' }, 'forced colours': { forcedColors: 'active' } };
@@ -207,7 +220,7 @@ describe('when nodes fail', () => {
   it('shows the writes that are kept for a node, until it has them', async () => {
     const page = await open('transfers');
     const hints = page.getByRole('region', { name: 'Hints' });
-    await hints.getByText('None waits.').waitFor();
+    await hints.getByText('No pending hints.').waitFor();
     demo.kill('n3');
     for (let i = 0; i < 20; ++i) assert.ok((await put(`away/${i}`, '{}')).ok);
     await hints.getByRole('row').filter({ hasText: 'n3' }).first().waitFor();
@@ -215,10 +228,10 @@ describe('when nodes fail', () => {
     for (const observer of ['n1', 'n2'])
       await page.locator('.lane').filter({ hasText: observer }).getByRole('img', { name: /alive from .*; dead from/ }).waitFor();
     await page.goto(`${demo.nodes[0]}/ui/#/activity?of=logs`);
-    await page.getByText('n3 is taken for dead').first().waitFor();
+    await page.getByText(/event=dead/).first().waitFor();
     await page.goto(`${demo.nodes[0]}/ui/#/transfers`);
     demo.revive('n3');
-    await hints.getByText('None waits.').waitFor({ timeout: 60_000 });
+    await hints.getByText('No pending hints.').waitFor({ timeout: 60_000 });
     await page.close();
   });
 
@@ -228,7 +241,7 @@ describe('when nodes fail', () => {
     demo.kill('n2');
     await until(async () => !page.url().startsWith(demo.nodes[1]), 'another node serves the page');
     await page.getByRole('region', { name: 'Arc 7' }).waitFor();
-    await page.getByText('n2 stopped answering').waitFor();
+    await page.getByText('n2 stopped responding').waitFor();
     demo.revive('n2');
     await until(async () => (await demo.ask('/readyz', {}, 1)).ok, 'n2 is ready');
     await page.close();
@@ -241,11 +254,11 @@ describe('a change', () => {
     demo.run(['serve', '--join', `127.0.0.1:${demo.port + 3}`, '--name', 'n4', '--http-port', demo.spare, '--peer-port', demo.spare + 1, '--data-dir', `${demo.folder}/n4`]);
     const page = await open('plan');
     await page.getByText('n4 joins').first().waitFor({ timeout: 60_000 });
-    const begin = page.getByRole('button', { name: 'Begin the change' });
+    const begin = page.getByRole('button', { name: 'Commit plan' });
     await begin.waitFor({ timeout: 60_000 });
     assert.equal(await begin.isDisabled(), true);
     const { cluster } = await (await demo.ask('/v1/cluster')).json();
-    await page.getByLabel(/beginning of this cluster/).fill(cluster.slice(0, 6));
+    await page.getByLabel(/start of the cluster ID/).fill(cluster.slice(0, 6));
     await begin.click();
     const moved = async () => {
       const { owners, target } = await (await demo.ask('/v1/ring')).json();
@@ -267,7 +280,7 @@ describe('a node that is read-only', () => {
     const refused = await put('porto', '{}', {}, 3);
     assert.deepEqual([refused.status, (await refused.json()).code], [403, 'read_only']);
     const page = await open('data?bucket=cities&key=porto', { node: 3 });
-    await page.getByRole('button', { name: 'Read again' }).waitFor();
+    await page.getByRole('button', { name: 'Refresh' }).waitFor();
     assert.equal(await page.getByRole('button', { name: /Edit|Delete/ }).count(), 0);
     await page.close();
   });

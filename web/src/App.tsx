@@ -31,7 +31,7 @@ const modes: Record<Mode, { mood: Mood; text: string }> = {
   connecting: { mood: 'info', text: 'connecting' },
   live: { mood: 'good', text: 'live' },
   polling: { mood: 'good', text: 'live' },
-  lost: { mood: 'bad', text: 'no answer' },
+  lost: { mood: 'bad', text: 'offline' },
 };
 
 function Find() {
@@ -55,7 +55,7 @@ function Find() {
   };
   return (
     <form class="find" role="search" onSubmit={submit}>
-      <input ref={input} aria-label="Locate a key" placeholder="Locate bucket/key" title="Press / to come here" value={shown ?? ''} spellcheck={false} autocomplete="off" />
+      <input ref={input} aria-label="Locate a key" placeholder="Locate bucket/key" title="Shortcut: /" value={shown ?? ''} spellcheck={false} autocomplete="off" />
     </form>
   );
 }
@@ -76,7 +76,7 @@ function Masthead({ current }: { current: string }) {
       <Find />
       <div class="where">
         <Sign mood={mood}>{self.value} {text}</Sign>
-        <button type="button" onClick={nextTheme} title="Colours" aria-label={`Colours: ${choice.value}. Change`}>{{ auto: 'Auto', light: 'Light', dark: 'Dark' }[choice.value]}</button>
+        <button type="button" onClick={nextTheme} title="Theme" aria-label={`Theme: ${choice.value}`}>{{ auto: 'Auto', light: 'Light', dark: 'Dark' }[choice.value]}</button>
       </div>
     </header>
   );
@@ -90,11 +90,11 @@ function Notices() {
     <div role="status">
       {mode === 'lost' && (
         <p class="notice bad">
-          {self.value || 'The node'} has not answered since {clock(since)}. What you see is from then. {others.length > 0 && 'Looking for another node…'}
+          {self.value || 'The node'} has not responded since {clock(since)}. This data is stale. {others.length > 0 && 'Looking for another node…'}
         </p>
       )}
-      {from && mode !== 'lost' && <p class="notice">{from} stopped answering, so this page moved to {self.value || 'another node'}.</p>}
-      {live.value.leaving && mode !== 'lost' && <p class="notice">{self.value} is about to end.</p>}
+      {from && mode !== 'lost' && <p class="notice">{from} stopped responding, so this page moved to {self.value || 'another node'}.</p>}
+      {live.value.leaving && mode !== 'lost' && <p class="notice">{self.value} is shutting down.</p>}
     </div>
   );
 }

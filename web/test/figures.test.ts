@@ -46,7 +46,7 @@ describe('a scale', () => {
   });
   it('says which replicas are not known', () => {
     const paint = scaled('hints', figureOf('hints', ring, null), all);
-    expect(paint.legend[paint.entry(0, all[0][0])].label).toBe('not known');
+    expect(paint.legend[paint.entry(0, all[0][0])].label).toBe('unknown');
   });
 });
 

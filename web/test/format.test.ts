@@ -34,7 +34,7 @@ it('the worst is what the first sentence says', () => {
   expect(healthOf({ full: 256, quorum: 0, unavailable: 0 }, []).status).toBe('healthy');
   expect(healthOf({ full: 86, quorum: 170, unavailable: 0 }, ['n2'])).toEqual({
     status: 'degraded',
-    sentence: 'n2 does not answer. 170 of 256 arcs miss a replica; reads and writes go on.',
+    sentence: 'n2 is down. 170 of 256 arcs are under-replicated; reads and writes continue.',
   });
   expect(healthOf({ full: 0, quorum: 1, unavailable: 2 }, ['n1', 'n2']).status).toBe('critical');
 });

@@ -52,10 +52,10 @@ describe('a button that changes the cluster', () => {
   it('asks before it does what cannot be taken back', async () => {
     access.value = 'write';
     const run = vi.fn(async () => {});
-    show(<Act run={run} sure="Delete it for good">Delete</Act>);
+    show(<Act run={run} sure="Confirm delete">Delete</Act>);
     await press('Delete');
     expect(run).not.toHaveBeenCalled();
-    await press('Delete it for good');
+    await press('Confirm delete');
     expect(run).toHaveBeenCalledOnce();
     expect(root.textContent).toBe('Delete');
   });
@@ -70,7 +70,7 @@ describe('a button that changes the cluster', () => {
 
 it('what a node does not have is told apart from what failed', () => {
   show(<Refusal what="hints" problem={new Problem(404, 'no_such_route', 'there is nothing')} />);
-  expect(root.textContent).toMatch(/does not offer hints/);
+  expect(root.textContent).toMatch(/does not support hints/);
   show(<Refusal what="hints" problem={new Problem(503, 'busy', 'try again')} />);
   expect(root.querySelector('[role=alert]')?.textContent).toBe('try again');
 });
@@ -94,7 +94,27 @@ it('a list that too few nodes answer shows what there is to who asks for it', as
   show(<Data />);
   await settle();
   expect(root.textContent).toContain('n2 did not answer');
-  await press('Show what there is');
+  await press('Show partial results');
   expect(root.textContent).toContain('ann');
   expect(root.textContent).toContain('keys may be missing');
+});
+
+it('a space in a prefix is sent as %20 on every page', async () => {
+  const scans: string[] = [];
+  answerWith(async (path) => {
+    if (!path.startsWith('/v1/kv/users')) return Response.json({ buckets: [] });
+    scans.push(path);
+    return Response.json({ items: [], more: scans.length < 2, cursor: 'c' });
+  });
+  place.value = { ...place.value, query: { bucket: 'users', prefix: 'a b+c' } };
+  show(<Data />);
+  await vi.waitFor(() => expect(scans).toHaveLength(2));
+  for (const path of scans) expect(path).toContain('prefix=a%20b%2Bc');
+});
+
+it.each(['more', 'partial'])('an incomplete list of buckets says so (%s)', async (field) => {
+  answerWith(async (path) => Response.json({ buckets: [], [field]: path === '/v1/used-buckets' }));
+  place.value = { ...place.value, query: {} };
+  show(<Data />);
+  await vi.waitFor(() => expect(root.textContent).toContain('This list is incomplete'));
 });

@@ -20,7 +20,7 @@ export class Problem extends Error {
 
 /** No answer at all: the node is gone, or the network is. */
 export const noAnswer = (error: unknown) =>
-  new Problem(0, 'no_answer', `the node does not answer (${error instanceof Error ? error.message : error})`, true);
+  new Problem(0, 'no_answer', `the node is not responding (${error instanceof Error ? error.message : error})`, true);
 
 export type Transport = (path: string, init?: RequestInit) => Promise<Response>;
 
@@ -47,7 +47,7 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
 
 export async function problemOf(response: Response): Promise<Problem> {
   const body = await response.json().catch(() => ({}));
-  const detail = body.detail ?? `the node answered ${response.status} ${response.statusText}`;
+  const detail = body.detail ?? `the node returned ${response.status} ${response.statusText}`;
   return new Problem(response.status, body.code ?? 'unknown', detail, body.retryable, body.indeterminate);
 }
 

@@ -254,7 +254,7 @@ export interface KeyName {
 export type Slow = NodeDocuments<{ requests: (KeyName & { at: string; op: string; time_us: number; outcome: string })[] }>;
 export type HotKeys = NodeDocuments<{ keys: (KeyName & { name: string; requests: number; error: number })[] }>;
 
-export type UsedBuckets = NodeDocuments<object> & { buckets?: { name: string }[] };
+export type UsedBuckets = NodeDocuments<object> & { buckets?: { name: string }[]; more?: boolean; partial?: boolean };
 
 export interface Bucket {
   name: string;

@@ -106,7 +106,7 @@ export function invent(size: string): Transport {
   };
   return async (path) => {
     const body = answers[path.split('?')[0]]?.();
-    const missing = { code: 'no_such_route', detail: 'the invented cluster does not have it' };
+    const missing = { code: 'no_such_route', detail: 'not available in the demo cluster' };
     return Response.json(body ?? missing, { status: body ? 200 : 404, headers: { 'Ouro-Access': 'read' } });
   };
 }

@@ -8,7 +8,7 @@ type Health = Overview['health'];
 
 export function healthOf(arcs: Tally, down: string[]): Health {
   const total = arcs.full + arcs.quorum + arcs.unavailable;
-  const who = down.length ? `${listed(down)} ${down.length > 1 ? 'do' : 'does'} not answer. ` : '';
+  const who = down.length ? `${listed(down)} ${down.length > 1 ? 'are' : 'is'} down. ` : '';
   if (arcs.unavailable)
     return {
       status: 'critical',
@@ -17,9 +17,9 @@ export function healthOf(arcs: Tally, down: string[]): Health {
   if (arcs.quorum)
     return {
       status: 'degraded',
-      sentence: `${who}${count(arcs.quorum)} of ${count(total)} arcs miss a replica; reads and writes go on.`,
+      sentence: `${who}${count(arcs.quorum)} of ${count(total)} arcs are under-replicated; reads and writes continue.`,
     };
-  return { status: 'healthy', sentence: `All ${count(total)} arcs have all their replicas.` };
+  return { status: 'healthy', sentence: `All ${count(total)} arcs are fully replicated.` };
 }
 
 export function overviewOf(ring: RingDocument, cluster: Cluster | null): Overview {

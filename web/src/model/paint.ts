@@ -4,7 +4,7 @@ import type { OverviewNode } from '../api/types';
 import { figures, type Figure, type FigureKind } from './figures';
 import type { Ring } from './ring';
 
-export const modes = { node: 'node', zone: 'zone', state: 'state', load: 'load', bytes: 'bytes', hints: 'hints owed' } as const;
+export const modes = { node: 'node', zone: 'zone', state: 'state', load: 'load', bytes: 'bytes', hints: 'pending hints' } as const;
 export type PaintMode = keyof typeof modes;
 
 /** The class of CSS for a node's place in an arc. */
@@ -37,7 +37,7 @@ function states(ring: Ring, nodes: OverviewNode[], down: Set<string>): Paint {
     if (down.has(name) || node?.state === 'dead' || node?.reachable === false) return 'down';
     return node?.state === 'suspect' || node?.degraded ? 'suspect' : 'up';
   });
-  return grouped(words, (word) => `p-${word}`, (word) => ({ up: 'answers', suspect: 'suspected or slow', down: 'down' })[word]!);
+  return grouped(words, (word) => `p-${word}`, (word) => ({ up: 'up', suspect: 'suspect or slow', down: 'down' })[word]!);
 }
 
 /** Five steps from nothing to the greatest value that any replica has. */
@@ -51,7 +51,7 @@ export function scaled(kind: FigureKind, figure: Figure, lists: number[][]): Pai
   }));
   const last = kind === 'hints' ? Math.min(most, steps) : most && steps; // there is no half of a hint
   const legend = Array.from({ length: last + 1 }, (_, step) => ({ paint: `p-s${step && Math.round((step * steps) / last)}`, label: figures[kind](step && (most * step) / last) }));
-  if (unknown) legend.push({ paint: 'p-sunknown', label: 'not known' });
+  if (unknown) legend.push({ paint: 'p-sunknown', label: 'unknown' });
   const entry = (arc: number, node: number) => {
     const value = figure(arc, node);
     return value === undefined ? last + 1 : value && Math.ceil((value / most) * last);

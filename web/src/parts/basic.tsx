@@ -42,8 +42,8 @@ export const stateMood: Record<string, Mood> = { alive: 'good', suspect: 'warnin
 
 /** Why there is nothing to show, or what went wrong. */
 export function Refusal({ problem, what }: { problem: Problem | null; what: string }) {
-  if (!problem) return <p class="quiet" role="status">Asking the node…</p>;
-  if (problem.absent) return <p class="quiet">This node does not offer {what}. Nodes of a newer version may.</p>;
+  if (!problem) return <p class="quiet" role="status">Loading…</p>;
+  if (problem.absent) return <p class="quiet">This node's version does not support {what}.</p>;
   return <p class="problem" role="alert"><Sign mood="bad">{problem.message}</Sign></p>;
 }
 
@@ -75,7 +75,7 @@ function sorted<Row>(rows: Row[], column: Column<Row> | undefined, down: boolean
   return [...rows].sort((a, b) => (down ? order(b, a) : order(a, b)));
 }
 
-export function Table<Row>({ label, rows, columns, id, chosen, empty = 'Nothing here.' }: TableProps<Row>) {
+export function Table<Row>({ label, rows, columns, id, chosen, empty = 'No entries.' }: TableProps<Row>) {
   const [sort, setSort] = useState({ column: -1, down: false });
   if (!rows.length) return <p class="quiet">{empty}</p>;
   return (

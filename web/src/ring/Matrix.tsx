@@ -43,7 +43,7 @@ export function Matrix({ pieces, names, states, arc, list, onHover, onPick, desc
         aria-valuemin={0}
         aria-valuemax={arcs - 1}
         aria-valuenow={arc ?? 0}
-        aria-valuetext={arc === null ? 'no arc chosen' : describe(arc)}
+        aria-valuetext={arc === null ? 'no arc selected' : describe(arc)}
         onKeyDown={key}
         onPointerMove={(event) => onHover(arcAt(event))}
         onPointerLeave={() => onHover(null)}

@@ -144,7 +144,7 @@ export function Ring(props: RingProps) {
     'aria-valuemin': 0,
     'aria-valuemax': arcs - 1,
     'aria-valuenow': arc ?? 0,
-    'aria-valuetext': arc === null ? 'no arc chosen' : props.describe?.(arc),
+    'aria-valuetext': arc === null ? 'no arc selected' : props.describe?.(arc),
     onKeyDown: key,
     onPointerMove: (event: PointerEvent) => props.onHover?.(arcAt(event)),
     onPointerLeave: () => props.onHover?.(null),

@@ -26,11 +26,11 @@ function Events() {
         label="Events"
         rows={all.filter((fact) => !kind || fact.kind === kind).slice(0, 200)}
         id={(fact) => fact.at + fact.text}
-        empty="Nothing has happened since this page looks."
+        empty="No events yet."
         columns={[
-          { name: 'At', cell: (fact) => <time title={fact.at}>{clock(fact.at)}</time> },
+          { name: 'Time', cell: (fact) => <time title={fact.at}>{clock(fact.at)}</time> },
           { name: 'Kind', cell: (fact) => fact.kind },
-          { name: 'What', cell: (fact) => <Sign mood={moods[fact.kind] ?? 'info'}>{fact.text}</Sign> },
+          { name: 'Event', cell: (fact) => <Sign mood={moods[fact.kind] ?? 'info'}>{fact.text}</Sign> },
         ]}
       />
     </Panel>
@@ -47,14 +47,14 @@ function SlowRequests() {
           label="Slow requests"
           rows={rows.sort((a, b) => b.at.localeCompare(a.at)).slice(0, 25)}
           id={(row) => row.node + row.at + nameOf(row)}
-          empty="None was slow."
+          empty="No slow requests."
           columns={[
-            { name: 'At', by: (row) => row.at, cell: (row) => clock(row.at) },
+            { name: 'Time', by: (row) => row.at, cell: (row) => clock(row.at) },
             { name: 'Node', by: (row) => row.node, cell: (row) => row.node },
             { name: 'Request', by: (row) => row.op, cell: (row) => row.op },
             { name: 'Key', cell: linkTo },
             { name: 'Outcome', by: (row) => row.outcome, cell: (row) => row.outcome },
-            { name: 'Took', number: true, by: (row) => row.time_us, cell: (row) => micros(row.time_us) },
+            { name: 'Latency', number: true, by: (row) => row.time_us, cell: (row) => micros(row.time_us) },
           ]}
         />
       )}
@@ -68,16 +68,16 @@ function Hot() {
   for (const key of (data?.nodes ?? []).flatMap(({ keys = [] }) => keys))
     sums.set(key.name, { ...key, requests: key.requests + (sums.get(key.name)?.requests ?? 0) });
   return (
-    <Panel title="Keys asked for most" wide>
+    <Panel title="Hot keys" wide>
       {!data ? <Refusal problem={problem} what="hot keys" /> : (
         <Table
-          label="Keys asked for most"
+          label="Hot keys"
           rows={[...sums.values()].sort((a, b) => b.requests - a.requests).slice(0, 20)}
           id={(row) => row.name}
-          empty="No key stands out."
+          empty="No hot keys."
           columns={[
             { name: 'Key', cell: linkTo },
-            { name: 'Requests, about', number: true, cell: (row) => count(row.requests) },
+            { name: 'Requests (estimate)', number: true, cell: (row) => count(row.requests) },
           ]}
         />
       )}
@@ -96,7 +96,7 @@ export function Activity() {
   return (
     <div class="stack">
       <h1 class="unseen">Activity</h1>
-      <div class="tools"><Switch label="What" value={shown} choices={Object.entries(names).map(([value, label]) => ({ value: value as Part, label }))} onChange={(of) => adjust({ of })} /></div>
+      <div class="tools"><Switch label="Section" value={shown} choices={Object.entries(names).map(([value, label]) => ({ value: value as Part, label }))} onChange={(of) => adjust({ of })} /></div>
       <Shown />
     </div>
   );

@@ -23,16 +23,16 @@ interface Props {
 }
 
 export const stateWords: Record<ArcState, { mood: Mood; word: string; meaning: string }> = {
-  full: { mood: 'good', word: 'full', meaning: 'All replicas answer.' },
-  quorum: { mood: 'warning', word: 'quorum', meaning: 'A majority answers: reads and writes work.' },
-  unavailable: { mood: 'bad', word: 'no quorum', meaning: 'No majority answers: quorum reads and writes fail, sloppy writes are kept by others.' },
+  full: { mood: 'good', word: 'healthy', meaning: 'All replicas are up.' },
+  quorum: { mood: 'warning', word: 'quorum', meaning: 'A majority of replicas is up; reads and writes succeed.' },
+  unavailable: { mood: 'bad', word: 'no quorum', meaning: 'No majority is up. Quorum requests fail; sloppy writes go to fallback nodes.' },
 };
 
 const phaseWords: Record<Phase, string> = {
-  before: 'It will move in the change that runs.',
-  write_both: 'It moves: writes go to the old and the new nodes while the data is copied.',
-  read_new: 'It has moved: reads ask the new nodes, the old ones let go.',
-  after: 'It has its new owners.',
+  before: 'Waiting to move in the running change.',
+  write_both: 'Moving: writes go to the old and new replicas while data is copied.',
+  read_new: 'Copied: reads use the new replicas.',
+  after: 'Moved.',
 };
 
 /** Why the walk took these nodes. */
@@ -40,10 +40,10 @@ export function reason(model: Ring, arc: number, n: number): string {
   const order = walk(model, arc);
   const chosen = choose(order, model.zones, n);
   const skipped = order.slice(0, order.indexOf(chosen[chosen.length - 1])).filter((met) => !chosen.includes(met));
-  const steps = chosen.slice(1).map(({ node, steps: on }) => `${model.nodes[node]} (${plural(on, 'arc')} on)`);
-  const first = `${model.nodes[chosen[0].node]} owns it`;
-  const rest = steps.length ? `. Clockwise from there the next other ${steps.length > 1 ? 'nodes are' : 'node is'} ${listed(steps)}` : '';
-  const passed = skipped.length ? `. ${listed(skipped.map(({ node }) => model.nodes[node]))} ${skipped.length > 1 ? 'were' : 'was'} passed over to have more zones` : '';
+  const steps = chosen.slice(1).map(({ node, steps: on }) => `${model.nodes[node]} (${plural(on, 'arc')} away)`);
+  const first = `${model.nodes[chosen[0].node]} owns this arc`;
+  const rest = steps.length ? `. Next clockwise: ${listed(steps)}` : '';
+  const passed = skipped.length ? `. ${listed(skipped.map(({ node }) => model.nodes[node]))} ${skipped.length > 1 ? 'were' : 'was'} skipped for zone diversity` : '';
   return `${first}${rest}${passed}.`;
 }
 

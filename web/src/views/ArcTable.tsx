@@ -40,7 +40,7 @@ export function ArcTable({ model, all, states, chosen, down, paint, figure, writ
   return (
     <div class="arc-table">
       <div class="tools">
-        <label class="field"><span>Only</span><input type="search" placeholder="n2, quorum, a3…" value={wanted} onInput={(event) => setWanted(event.currentTarget.value)} /></label>
+        <label class="field"><span>Filter</span><input type="search" placeholder="n2, quorum, a3…" value={wanted} onInput={(event) => setWanted(event.currentTarget.value)} /></label>
         <div class="buttons" role="group" aria-label="Pages">
           <button type="button" disabled={at === 0} onClick={() => setPage(at - 1)}>Back</button>
           <span aria-live="polite">{matches.length ? `${at * rows_max + 1}–${Math.min(matches.length, (at + 1) * rows_max)} of ${count(matches.length)}` : 'none'}</span>
@@ -52,7 +52,7 @@ export function ArcTable({ model, all, states, chosen, down, paint, figure, writ
         rows={matches.slice(at * rows_max, (at + 1) * rows_max)}
         id={(arc) => arc}
         chosen={(arc) => arc === chosen}
-        empty="No arc is like that."
+        empty="No matching arcs."
         columns={[
           { name: 'Arc', cell: (arc) => <button type="button" class="link" onClick={() => onPick(arc)}>{arc}</button> },
           { name: 'First token', cell: (arc) => <code>{tokens(arc, model.arcs)[0]}</code> },

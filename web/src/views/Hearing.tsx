@@ -15,12 +15,12 @@ const told = ({ state, since, round_trip_us }: Seen) => (state === 'alive' ? mic
 
 function Cells({ rows }: { rows: Row[] }) {
   const cell = (name: string) => (row: Row) => {
-    if (row.node === name) return <span class="quiet">itself</span>;
+    if (row.node === name) return <span class="quiet">self</span>;
     const seen = row.members?.find((member) => member.node === name);
     if (!seen) return row.error ? <Sign mood="bad">{row.error}</Sign> : unknown;
     return <span title={`since ${clock(seen.since)}`}><Sign mood={seen.degraded ? 'warning' : stateMood[seen.state]}>{told(seen)}</Sign></span>;
   };
-  return <Table label="Who hears whom" rows={rows} id={(row) => row.node} columns={[{ name: 'Seen by', cell: (row) => row.node }, ...rows.map(({ node }) => ({ name: node, cell: cell(node) }))]} />;
+  return <Table label="Connectivity" rows={rows} id={(row) => row.node} columns={[{ name: 'Seen by', cell: (row) => row.node }, ...rows.map(({ node }) => ({ name: node, cell: cell(node) }))]} />;
 }
 
 /** The paths of all pairs that look alike; a row for each observer. */
@@ -55,8 +55,8 @@ function Squares({ rows }: { rows: Row[] }) {
         {[...paths].map(([paint, path]) => <path key={paint} class={paint} d={path} />)}
       </svg>
       <div>
-        <p class="say">{by && of ? `${by.node} ${by === of ? 'is itself' : seen ? `sees ${of.node}: ${told(seen)}` : `tells nothing of ${of.node}`}` : 'A row is what one node sees, a column is how one is seen.'}</p>
-        <ul>{lost.filter((node) => node.by > 0).map((node) => <li key={node.node}><Sign mood="bad">{plural(node.by, 'node')} cannot hear {node.node}</Sign></li>)}</ul>
+        <p class="say">{by && of ? `${by.node} ${by === of ? '(self)' : seen ? `sees ${of.node}: ${told(seen)}` : `has no data on ${of.node}`}` : 'Rows are observers; columns are the nodes that they observe.'}</p>
+        <ul>{lost.filter((node) => node.by > 0).map((node) => <li key={node.node}><Sign mood="bad">{plural(node.by, 'node')} cannot reach {node.node}</Sign></li>)}</ul>
       </div>
     </div>
   );
@@ -65,9 +65,9 @@ function Squares({ rows }: { rows: Row[] }) {
 export function Hearing() {
   const { data, problem } = useAsked<Liveness>('/v1/liveness', 2000);
   return (
-    <Panel title="Who hears whom" wide>
-      <p>State and round trip as each node sees the others. Where rows disagree, the network between them is at fault.</p>
-      {!data ? <Refusal problem={problem} what="what other nodes see" /> : data.nodes.length > table_max ? <Squares rows={data.nodes} /> : <Cells rows={data.nodes} />}
+    <Panel title="Connectivity" wide>
+      <p>Each node's view of its peers, with round-trip times. Rows that disagree indicate a network fault.</p>
+      {!data ? <Refusal problem={problem} what="liveness data" /> : data.nodes.length > table_max ? <Squares rows={data.nodes} /> : <Cells rows={data.nodes} />}
     </Panel>
   );
 }

@@ -3,6 +3,7 @@
 import type { KeyDebug, KeyReplica, Located } from '../api/types';
 import { keyPath } from '../api/client';
 import { bytes, clock, unknown, version } from '../model/format';
+import { quoted } from '../model/value';
 import { useAsked, type Asked } from '../parts/asked';
 import { Command, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
@@ -21,10 +22,10 @@ export function useLocated(name: string | undefined): Asked<Located> {
 /** `shown`: the etags that a read answers; what else a replica has has ended or lost. */
 export function verdictOf(replica: KeyReplica, shown: string[]): { mood: 'good' | 'warning' | 'bad' | 'info'; text: string } {
   if (replica.error) return { mood: 'bad', text: replica.error };
-  if (replica.role === 'fallback') return { mood: 'info', text: 'keeps writes for others' };
+  if (replica.role === 'fallback') return { mood: 'info', text: 'holds hints' };
   if (replica.stale) return { mood: 'warning', text: 'stale' };
   const values = (replica.live ?? []).filter((value) => !value.deleted);
-  if (!values.length) return { mood: 'info', text: replica.seen ? 'deleted' : 'has nothing' };
+  if (!values.length) return { mood: 'info', text: replica.seen ? 'deleted' : 'missing' };
   const current = values.filter((value) => shown.includes(value.etag)).length;
   if (!current) return { mood: 'info', text: 'expired' };
   return { mood: 'good', text: current > 1 ? `${current} siblings` : 'current' };
@@ -34,12 +35,12 @@ function Replicas({ replicas, shown }: { replicas: KeyReplica[]; shown: string[]
   const newest = (replica: KeyReplica) => replica.live?.find((value) => shown.includes(value.etag)) ?? replica.live?.[0];
   return (
     <Table
-      label="What each replica has"
+      label="Replicas of the key"
       rows={replicas}
       id={(replica) => replica.node}
       columns={[
         { name: 'Node', cell: (replica) => replica.node },
-        { name: 'Has', cell: (replica) => { const { mood, text } = verdictOf(replica, shown); return <Sign mood={mood}>{text}</Sign>; } },
+        { name: 'State', cell: (replica) => { const { mood, text } = verdictOf(replica, shown); return <Sign mood={mood}>{text}</Sign>; } },
         { name: 'Version', cell: (replica) => <code>{newest(replica) ? version(newest(replica)!.etag) : unknown}</code> },
         { name: 'Written', cell: (replica) => clock(newest(replica)?.modified) },
         { name: 'Size', number: true, cell: (replica) => bytes(newest(replica)?.size) },
@@ -51,16 +52,16 @@ function Replicas({ replicas, shown }: { replicas: KeyReplica[]; shown: string[]
 export function LocatedKey({ name, located }: { name: string; located: Asked<Located> }) {
   const parts = splitName(name);
   const debug = useAsked<KeyDebug>(parts && located.data ? keyPath('/v1/debug/key', ...parts) : null, 2000);
-  if (!parts) return <Panel title="Locate"><p>Write a bucket and a key, such as <kbd>cities/lisbon</kbd>.</p></Panel>;
+  if (!parts) return <Panel title="Locate"><p>Enter a bucket and a key, such as <kbd>cities/lisbon</kbd>.</p></Panel>;
   const { data, problem } = located;
   return (
-    <Panel title={name} aside={<a href={href('data', { bucket: parts[0], key: parts[1] })}>Open the value</a>}>
-      {!data ? <Refusal problem={problem} what="the place of a key" /> : (
+    <Panel title={name} aside={<a href={href('data', { bucket: parts[0], key: parts[1] })}>Open value</a>}>
+      {!data ? <Refusal problem={problem} what="key placement" /> : (
         <>
-          <p class="token"><b>{data.token[0]}</b><code>{data.token.slice(1)}</code> is in arc <b>{data.arc}</b>, kept by <b>{data.preference_list.join(', ')}</b>.</p>
+          <p class="token"><b>{data.token[0]}</b><code>{data.token.slice(1)}</code> is in arc <b>{data.arc}</b>, stored on <b>{data.preference_list.join(', ')}</b>.</p>
           {debug.data && <Replicas replicas={debug.data.replicas} shown={debug.data.answer?.etags ?? []} />}
           {debug.data?.answer?.why && <p class="quiet">{debug.data.answer.why}</p>}
-          <Command name="command" text={`ouro ring locate ${parts[0]} ${parts[1]}`} />
+          <Command name="command" text={`ouro ring locate ${parts.map(quoted).join(' ')}`} />
         </>
       )}
     </Panel>

@@ -22,22 +22,22 @@ export function Log({ node }: { node?: string }) {
   const rows = (data?.nodes ?? []).flatMap(({ node: from, lines = [] }) => lines.map((line) => ({ from, ...line })));
   const silent = (data?.nodes ?? []).filter(({ error }) => error);
   return (
-    <Panel title={node ? `Log of ${node}` : 'Logs'} wide aside={<Select label="From level" value={level} onChange={setLevel} choices={levels.map((value) => ({ value, label: value }))} />}>
-      {!data ? <Refusal problem={problem} what="its log" /> : (rows.length > 0 || !silent.length) && (
+    <Panel title={node ? `Log of ${node}` : 'Logs'} wide aside={<Select label="Minimum level" value={level} onChange={setLevel} choices={levels.map((value) => ({ value, label: value }))} />}>
+      {!data ? <Refusal problem={problem} what="logs" /> : (rows.length > 0 || !silent.length) && (
         <Table
-          label="Lines of logs"
+          label="Log lines"
           rows={rows.sort((a, b) => b.at.localeCompare(a.at) || b.number - a.number).slice(0, shown_max)}
           id={(line) => line.from + line.at + line.number}
-          empty="Nothing was written."
+          empty="No log lines."
           columns={[
-            { name: 'At', cell: (line) => <time title={line.at}>{clock(line.at)}</time> },
+            { name: 'Time', cell: (line) => <time title={line.at}>{clock(line.at)}</time> },
             ...(node ? [] : [{ name: 'Node', cell: (line: (typeof rows)[0]) => line.from }]),
             { name: 'Level', cell: (line) => line.level },
-            { name: 'What', cell: (line) => { const [what, more] = sentence(line.text); return <><Sign mood={moods[line.level] ?? 'info'}>{what}</Sign> <code>{more}</code></>; } },
+            { name: 'Message', cell: (line) => { const [what, more] = sentence(line.text); return <><Sign mood={moods[line.level] ?? 'info'}>{what}</Sign> <code>{more}</code></>; } },
           ]}
         />
       )}
-      {silent.length > 0 && <p class="quiet">{plural(silent.length, 'node')} did not answer: {silent.map(({ node: name }) => name).join(', ')}.</p>}
+      {silent.length > 0 && <p class="quiet">{plural(silent.length, 'node')} did not respond: {silent.map(({ node: name }) => name).join(', ')}.</p>}
     </Panel>
   );
 }

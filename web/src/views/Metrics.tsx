@@ -12,14 +12,14 @@ import { live, overview } from '../state';
 import { marksOf, Traffic } from './Traffic';
 
 const boards: { title: string; format: (value: number | null | undefined) => string; columns: string[]; combine?: 'max' }[] = [
-  { title: 'Requests that failed', format: rate, columns: ['failures', 'indeterminate', 'refusals'] },
-  { title: 'Replicas brought together', format: rate, columns: ['siblings', 'read_repairs', 'hints_stored'] },
-  { title: 'Hints that wait', format: count, columns: ['hints'] },
-  { title: 'Arcs on their way', format: count, columns: ['transfers'] },
+  { title: 'Failed requests per second', format: rate, columns: ['failures', 'indeterminate', 'refusals'] },
+  { title: 'Conflicts and repairs per second', format: rate, columns: ['siblings', 'read_repairs', 'hints_stored'] },
+  { title: 'Pending hints', format: count, columns: ['hints'] },
+  { title: 'Arc transfers', format: count, columns: ['transfers'] },
   { title: 'Memory', format: bytes, columns: ['resident'] },
-  { title: 'Free disk', format: bytes, columns: ['disk_free'] },
-  { title: 'Processor', format: percent, columns: ['cpu'] },
-  { title: 'Slowest event loop', format: micros, columns: ['loop_lag_us'], combine: 'max' },
+  { title: 'Free disk space', format: bytes, columns: ['disk_free'] },
+  { title: 'CPU', format: percent, columns: ['cpu'] },
+  { title: 'Event loop lag', format: micros, columns: ['loop_lag_us'], combine: 'max' },
 ];
 
 const spans = [
@@ -44,7 +44,7 @@ function Boards({ moments, node }: { moments: Moment[]; node: string }) {
 export function Metrics() {
   const { node = '', span = 'live' } = place.value.query;
   const hours = span === 'hours';
-  const past = useAsked<History>(`/v1/history?step=${hours ? 10 : 1}${node && `&node=${node}`}`, hours ? 30_000 : 0);
+  const past = useAsked<History>(`/v1/history?step=${hours ? 10 : 1}${node && `&node=${encodeURIComponent(node)}`}`, hours ? 30_000 : 0);
   const before = useMemo(() => (past.data ? remembered(past.data) : []), [past.data]);
   // What came live has all columns only since the stream is open.
   const since = live.value.moments.filter(({ nodes }) => Object.values(nodes).some((numbers) => 'cpu' in numbers));
@@ -55,10 +55,10 @@ export function Metrics() {
       <h1 class="unseen">Metrics</h1>
       <div class="tools">
         <Switch label="Time" value={span as 'live' | 'hours'} choices={[...spans]} onChange={(value) => adjust({ span: value })} />
-        <Select label="Of" value={node} choices={[{ value: '', label: 'all nodes' }, ...names]} onChange={(value) => adjust({ node: value })} />
-        <a href="../metrics">For longer: /metrics, for Prometheus</a>
+        <Select label="Node" value={node} choices={[{ value: '', label: 'all nodes' }, ...names]} onChange={(value) => adjust({ node: value })} />
+        <a href="../metrics">Prometheus metrics</a>
       </div>
-      {!past.data && <Refusal problem={past.problem} what="its past" />}
+      {!past.data && <Refusal problem={past.problem} what="history" />}
       <Traffic moments={moments} facts={live.value.facts} node={node} />
       <Boards moments={moments} node={node} />
     </div>

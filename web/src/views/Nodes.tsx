@@ -18,7 +18,7 @@ function Settings({ node }: { node: string }) {
   const differs = (name: string, value: string) => data!.nodes.some((other) => other.settings?.some((setting) => setting.name === name && setting.value !== value));
   return (
     <Panel title={`Configuration of ${node}`} wide>
-      {own?.error ? <p><Sign mood="bad">{own.error}</Sign></p> : !own?.settings ? <Refusal problem={problem} what="its configuration" /> : (
+      {own?.error ? <p><Sign mood="bad">{own.error}</Sign></p> : !own?.settings ? <Refusal problem={problem} what="configuration" /> : (
         <Table
           label="Configuration"
           rows={own.settings}
@@ -26,8 +26,8 @@ function Settings({ node }: { node: string }) {
           columns={[
             { name: 'Setting', by: (row) => row.name, cell: (row) => <code>{row.name}</code> },
             { name: 'Value', cell: (row) => <code>{row.value}</code> },
-            { name: 'From', by: (row) => row.origin, cell: (row) => row.origin },
-            { name: 'Elsewhere', cell: (row) => (differs(row.name, row.value) ? <Sign mood="info">other nodes differ</Sign> : '') },
+            { name: 'Source', by: (row) => row.origin, cell: (row) => row.origin },
+            { name: 'Other nodes', cell: (row) => (differs(row.name, row.value) ? <Sign mood="info">differ</Sign> : '') },
           ]}
         />
       )}

@@ -63,7 +63,7 @@ function SmallRing({ nodes }: { nodes: OverviewNode[] }) {
   return (
     <a class="to-ring" href={href('ring')}>
       <span class="unseen">Open the ring</span>
-      <Ring pieces={picture.pieces} states={picture.states} arcs={drawn.model.arcs} n={drawn.model.n} label="The ring, coloured by whether nodes answer">
+      <Ring pieces={picture.pieces} states={picture.states} arcs={drawn.model.arcs} n={drawn.model.n} label="The ring, colored by node state">
         <text class="middle" y="-3">{drawn.model.nodes.length}</text>
         <text class="middle-small" y="13">{drawn.model.nodes.length === 1 ? 'node' : 'nodes'}</text>
       </Ring>
@@ -75,7 +75,7 @@ const more: Column<OverviewNode>[] = [
   { name: 'Weight', number: true, by: (node) => node.weight, cell: (node) => node.weight },
   { name: 'Loop lag', number: true, by: (node) => node.loop_lag_us, cell: (node) => micros(node.loop_lag_us) },
   { name: 'Version', number: true, by: (node) => node.version, cell: (node) => node.version ?? unknown },
-  { name: 'Up for', number: true, by: (node) => node.uptime, cell: (node) => duration(node.uptime) },
+  { name: 'Uptime', number: true, by: (node) => node.uptime, cell: (node) => duration(node.uptime) },
 ];
 
 export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; whole?: boolean; chosen?: string }) {
@@ -108,13 +108,13 @@ function Owed({ hints, transfers }: Pick<Document, 'hints' | 'transfers'>) {
   return (
     <ul class="facts">
       <li>
-        {!hints ? 'Hints: this node does not count them.' : !hints.count ? 'No hints wait: every node has the writes meant for it.' : (
-          <><b>{plural(hints.count, 'hint')}</b> ({bytes(hints.bytes)}) kept for {listed(targets.map(([name]) => name))}, the oldest for {duration(hints.oldest_seconds)}.</>
+        {!hints ? 'Hint counts are unavailable.' : !hints.count ? 'No pending hints.' : (
+          <><b>{plural(hints.count, 'hint')}</b> ({bytes(hints.bytes)}) pending for {listed(targets.map(([name]) => name))}, oldest {duration(hints.oldest_seconds)}.</>
         )} <a href={href('transfers')}>Hints</a>
       </li>
       <li>
-        {!transfers?.arcs ? 'No data moves between nodes.' : (
-          <><b>{plural(transfers.arcs, 'arc')}</b> on the way{!!transfers.bytes && `, ${bytes(transfers.bytes)} copied`}{transfers.remaining_seconds != null && `, about ${duration(transfers.remaining_seconds)} left`}.</>
+        {!transfers?.arcs ? 'No transfers are running.' : (
+          <><b>{plural(transfers.arcs, 'arc')}</b> in transit{!!transfers.bytes && `, ${bytes(transfers.bytes)} copied`}{transfers.remaining_seconds != null && `, about ${duration(transfers.remaining_seconds)} left`}.</>
         )} <a href={href('transfers')}>Transfers</a>
       </li>
     </ul>
@@ -128,7 +128,7 @@ function Advisor({ advice }: { advice: Advice[] }) {
       {advice.map((entry) => (
         <li key={entry.code + entry.text}>
           <Sign mood={moods[entry.severity]}>{entry.text}</Sign>
-          {entry.fix && <Command text={entry.fix} name="command that fixes it" />}
+          {entry.fix && <Command text={entry.fix} name="suggested command" />}
         </li>
       ))}
     </ul>
@@ -148,14 +148,14 @@ function Strip({ nodes }: { nodes: OverviewNode[] }) {
 
 export function Overview() {
   const document = overview.value;
-  if (!document) return <p class="quiet">Asking the node…</p>;
+  if (!document) return <p class="quiet">Loading…</p>;
   const { health, advice = [], nodes } = document;
   const worst = nodes.find(isDown);
   return (
     <div class="overview">
       <div class="lead">
         <h1 class={`sentence ${health.status}`} aria-live="polite">
-          {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `Look at ${worst.name}` : 'Show them'}</a>}
+          {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
         <Arcs arcs={document.arcs} />
         <Advisor advice={advice} />

@@ -32,19 +32,19 @@ function Stage({ members, staged }: { members: Cluster['members']; staged: Clust
     return post('/v1/cluster/stage', { action, node: chosen, ...(member && { [member]: value }) }).then(soon);
   };
   return (
-    <Panel title="What shall change?">
+    <Panel title="Stage a change">
       {mayWrite.value ? (
         <div class="tools">
           <Select label="Node" value={chosen} onChange={setNode} choices={names} />
-          <Select bare label="What it does" value={action} onChange={setAction} choices={[...actions]} />
+          <Select bare label="Action" value={action} onChange={setAction} choices={[...actions]} />
           {member && <input aria-label={member} value={more} onInput={(event) => setMore(event.currentTarget.value)} placeholder={{ with: 'n5', weight: '2', zone: 'b' }[member]} size={8} />}
           <Act run={stage} disabled={!!member && !more}>Stage</Act>
         </div>
-      ) : <p class="quiet">This node lets its readers look, not change.</p>}
-      <p class="quiet">A new node stages itself when it starts: <code>ouro serve --join HOST:PORT</code></p>
+      ) : <p class="quiet">This node is read-only.</p>}
+      <p class="quiet">To add a node, start it with <code>ouro serve --join HOST:PORT</code></p>
       <ul class="staged">
         {staged.map((entry) => (
-          <li key={entry.node}><Sign mood="info">{actionText(entry)}</Sign> <Act run={() => post('/v1/cluster/stage', { action: 'unstage', node: entry.node }).then(soon)}>Take back</Act></li>
+          <li key={entry.node}><Sign mood="info">{actionText(entry)}</Sign> <Act run={() => post('/v1/cluster/stage', { action: 'unstage', node: entry.node }).then(soon)}>Unstage</Act></li>
         ))}
       </ul>
     </Panel>
@@ -81,8 +81,8 @@ function Commit({ plan, word }: { plan: Document; word: string }) {
   if (!mayWrite.value) return null;
   return (
     <div class="tools commit">
-      <label class="field"><span>Type <b>{word}</b>, the beginning of this cluster's name</span><input value={typed} size={8} onInput={(event) => setTyped(event.currentTarget.value)} /></label>
-      <Act kind="main" disabled={typed.trim() !== word} run={() => post('/v1/cluster/commit', { plan: plan.hash }).then(soon)}>Begin the change</Act>
+      <label class="field"><span>To confirm, type <b>{word}</b> (the start of the cluster ID)</span><input value={typed} size={8} onInput={(event) => setTyped(event.currentTarget.value)} /></label>
+      <Act kind="main" disabled={typed.trim() !== word} run={() => post('/v1/cluster/commit', { plan: plan.hash }).then(soon)}>Commit plan</Act>
     </div>
   );
 }
@@ -91,8 +91,8 @@ function Shown({ plan }: { plan: Document }) {
   const worst = plan.quorums[0];
   return (
     <>
-      <p class="say"><b>{listed(plan.actions.map(actionText))}</b>: {plan.replicas ? `${plural(plan.replicas, 'replica')} of ${plural(plan.arcs, 'arc')} are copied` : 'nothing has to be copied'}{plan.replicas > 0 && plan.bytes !== null && `, ${bytes(plan.bytes)}`}{plan.replicas > 0 && plan.seconds !== null && `, in about ${duration(plan.seconds)}`}.</p>
-      {worst && <p>While it runs {worst.reads_during < 0 || worst.writes_during < 0 ? 'some requests fail' : `${plural(Math.min(worst.reads_during, worst.writes_during), 'more node')} may fail before requests do`}; now it is {Math.max(0, Math.min(worst.reads_before, worst.writes_before))}.</p>}
+      <p class="say"><b>{listed(plan.actions.map(actionText))}</b>: {plan.replicas ? `${plural(plan.replicas, 'replica')} of ${plural(plan.arcs, 'arc')} to copy` : 'nothing to copy'}{plan.replicas > 0 && plan.bytes !== null && `, ${bytes(plan.bytes)}`}{plan.replicas > 0 && plan.seconds !== null && `, in about ${duration(plan.seconds)}`}.</p>
+      {worst && <p>During the change, {worst.reads_during < 0 || worst.writes_during < 0 ? 'some requests will fail' : `${plural(Math.min(worst.reads_during, worst.writes_during), 'more node')} can fail without losing a quorum`} (currently {Math.max(0, Math.min(worst.reads_before, worst.writes_before))}).</p>}
       {plan.warnings.map((warning) => <p key={warning}><Sign mood="warning">{warning}</Sign></p>)}
       <Table
         label="Nodes before and after"
@@ -100,7 +100,7 @@ function Shown({ plan }: { plan: Document }) {
         id={(row) => row.node}
         columns={[
           { name: 'Node', cell: (row) => row.node },
-          { name: 'Owns now', number: true, cell: (row) => count(row.before.arcs) },
+          { name: 'Arcs now', number: true, cell: (row) => count(row.before.arcs) },
           { name: 'after', number: true, cell: (row) => count(row.after.arcs) },
           { name: 'Replicas now', number: true, cell: (row) => count(row.before.replicas) },
           { name: 'after', number: true, cell: (row) => count(row.after.replicas) },
@@ -108,10 +108,10 @@ function Shown({ plan }: { plan: Document }) {
         ]}
       />
       <Table
-        label="What is copied over each link"
+        label="Transfers by link"
         rows={plan.links}
         id={(row) => `${row.from} ${row.to}`}
-        empty="Nothing is copied."
+        empty="No transfers."
         columns={[
           { name: 'From', cell: (row) => row.from },
           { name: 'To', cell: (row) => row.to },
@@ -136,11 +136,11 @@ export function Plan() {
   if (!state || !ring.value) return <Refusal problem={null} what="plans" />;
   return (
     <div class="stack">
-      <h1>{state.change ? 'A change runs' : 'Plan a change'}</h1>
-      {state.change ? <Panel title="The change" wide><Progress change={state.change} /></Panel> : <Stage members={state.members} staged={state.staged} />}
+      <h1>{state.change ? 'Change in progress' : 'Plan a change'}</h1>
+      {state.change ? <Panel title="Progress" wide><Progress change={state.change} /></Panel> : <Stage members={state.members} staged={state.staged} />}
       {wanted && !plan && <Refusal problem={problem} what="plans" />}
       {plan && (
-        <Panel title="The plan" wide aside={<code title="hash">{plan.hash}</code>}>
+        <Panel title="Plan" wide aside={<code title="hash">{plan.hash}</code>}>
           <Pictures document={ring.value} plan={plan} />
           <Shown plan={plan} />
           <Commit plan={plan} word={state.cluster.slice(0, 6)} />

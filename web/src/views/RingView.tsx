@@ -42,13 +42,13 @@ interface LegendProps {
 function Legend({ paint, only, onOnly }: LegendProps) {
   const many = paint.legend.length > 14;
   return (
-    <ul class={paint.scale ? 'legend scale' : 'legend'} aria-label={paint.scale ? 'Colours, each up to' : 'Colours'}>
+    <ul class={paint.scale ? 'legend scale' : 'legend'} aria-label={paint.scale ? 'Legend, upper bounds' : 'Legend'}>
       {(many ? paint.legend.slice(0, 12) : paint.legend).map((entry, at) => (
         <li key={at}>
           <button type="button" aria-pressed={only === at} onClick={() => onOnly(only === at ? -1 : at)}><i class={`swatch ${entry.paint}`} />{entry.label}</button>
         </li>
       ))}
-      {many && <li>and {paint.legend.length - 12} more, in the same colours again</li>}
+      {many && <li>and {paint.legend.length - 12} more; colors repeat</li>}
     </ul>
   );
 }
@@ -98,8 +98,8 @@ function Whole({ document }: { document: RingDocument }) {
   return (
     <div class="ring-view">
       <div class="tools">
-        <Switch label="Picture" value={encoding} choices={[...encodings]} onChange={(as) => adjust({ as })} />
-        <Select label="Colour" value={mode} onChange={(by) => { adjust({ by }); setOnly(-1); }} choices={Object.entries(modes).map(([value, label]) => ({ value: value as PaintMode, label }))} />
+        <Switch label="View" value={encoding} choices={[...encodings]} onChange={(as) => adjust({ as })} />
+        <Select label="Color" value={mode} onChange={(by) => { adjust({ by }); setOnly(-1); }} choices={Object.entries(modes).map(([value, label]) => ({ value: value as PaintMode, label }))} />
         <Select label="Replicas" value={String(n)} onChange={(value) => adjust({ n: value })} choices={Array.from({ length: Math.min(5, model.distinct) }, (_, i) => ({ value: `${i + 1}`, label: `${i + 1}` }))} />
         {encoding === 'ring' && (
           <div class="buttons" role="group" aria-label="Zoom">
@@ -142,7 +142,7 @@ function Middle({ model, arc, full }: { model: Model; arc: number | null; full: 
   return (
     <>
       <text class="middle" y="-2">{count(arc ?? full)}</text>
-      <text class="middle-small" y="13">of {count(model.arcs)}{arc === null && ' full'}</text>
+      <text class="middle-small" y="13">of {count(model.arcs)}{arc === null && ' healthy'}</text>
     </>
   );
 }
@@ -150,14 +150,14 @@ function Middle({ model, arc, full }: { model: Model; arc: number | null; full: 
 function Reading({ n, arcs }: { n: number; arcs: number }) {
   return (
     <section class="panel reading">
-      <header><h2>How to read it</h2></header>
-      <p>A key is hashed to a token. Its first digit is the hour on this clock, 0 to F; the circle has {count(arcs)} arcs.</p>
-      <p>{n > 1 ? `Each arc is kept by ${n} nodes: the outer band is its owner, the bands inside are the next nodes met clockwise.` : 'Each arc is kept by its owner alone.'}</p>
-      <p>Point at an arc, or press <kbd>/</kbd> and name a key.</p>
+      <header><h2>Reading the ring</h2></header>
+      <p>Each key hashes to a token, whose first digit (0 to F) is marked on the dial. The ring has {count(arcs)} partitions, called arcs.</p>
+      <p>{n > 1 ? `Each arc has ${n} replicas: its owner (outer band) and the next nodes clockwise (inner bands).` : 'Each arc has one replica.'}</p>
+      <p>Point at an arc, or press <kbd>/</kbd> to locate a key.</p>
     </section>
   );
 }
 
 export function RingView() {
-  return ring.value ? <Whole document={ring.value} /> : <p class="quiet">Asking the node for the ring…</p>;
+  return ring.value ? <Whole document={ring.value} /> : <p class="quiet">Loading…</p>;
 }

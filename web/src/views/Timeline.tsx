@@ -19,14 +19,14 @@ export function Timeline({ node }: { node: string }) {
   const now = Date.parse(data?.as_of ?? '');
   const { from, lanes } = windowOf(data ? lanesOf(data, node) : [], spans[span], now);
   return (
-    <Panel title={`How the others saw ${node}`} wide aside={<Switch label="Past" value={span} choices={(Object.keys(spans) as Span[]).map((value) => ({ value, label: value }))} onChange={(past) => adjust({ past })} />}>
-      {!data ? <Refusal problem={problem} what="what it saw before" /> : lanes.length === 0 ? <p class="quiet">It is alone.</p> : (
+    <Panel title={`Liveness history of ${node}`} wide aside={<Switch label="Period" value={span} choices={(Object.keys(spans) as Span[]).map((value) => ({ value, label: value }))} onChange={(past) => adjust({ past })} />}>
+      {!data ? <Refusal problem={problem} what="liveness history" /> : lanes.length === 0 ? <p class="quiet">No other nodes.</p> : (
         <div class="lanes">
           {lanes.map(({ observer, error, shares }) => (
             <div key={observer} class="lane">
               <b>{observer}</b>
               {error ? <Sign mood="bad">{error}</Sign> : (
-                <div class="stretches" role="img" aria-label={shares.map(told).join('; ') || 'never heard of it'}>
+                <div class="stretches" role="img" aria-label={shares.map(told).join('; ') || 'no observations'}>
                   {shares.map((stretch) => <i key={stretch.from} class={`see-${stretch.look}`} title={told(stretch)} style={{ left: `${stretch.left * 100}%`, width: `${stretch.width * 100}%` }} />)}
                 </div>
               )}

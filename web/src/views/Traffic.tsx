@@ -22,8 +22,8 @@ export function Traffic({ moments, facts, node }: Props) {
   return (
     <div class="traffic">
       <Chart title="Requests per second" times={times} lines={lines([['get', 'get'], ['put', 'put'], ['delete', 'delete']], 'sum')} format={rate} marks={marks} />
-      <Chart title="Time of a get" times={times} lines={latency('get')} format={micros} marks={marks} />
-      <Chart title="Time of a put" times={times} lines={latency('put')} format={micros} marks={marks} />
+      <Chart title="GET latency" times={times} lines={latency('get')} format={micros} marks={marks} />
+      <Chart title="PUT latency" times={times} lines={latency('put')} format={micros} marks={marks} />
     </div>
   );
 }

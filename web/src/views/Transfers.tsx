@@ -10,7 +10,7 @@ import { cluster, soon } from '../state';
 
 const phases = [
   { phase: 'after', name: 'done', paint: 'p-full' },
-  { phase: 'read_new', name: 'reads ask the new nodes', paint: 'p-s3' },
+  { phase: 'read_new', name: 'serving reads', paint: 'p-s3' },
   { phase: 'write_both', name: 'being copied', paint: 'p-quorum' },
   { phase: 'before', name: 'waiting', paint: 'p-s0' },
 ] as const;
@@ -23,22 +23,22 @@ export function actionText({ action, node, replaces, weight, zone }: Change['act
 
 function changeText({ bucket, actions }: Change): string {
   if (typeof bucket !== 'string') return listed(actions.map(actionText));
-  return `${bucket ? `Bucket ${bucket} gets` : 'The defaults get'} other replicas or quorums`;
+  return `Changing the replication of ${bucket ? `bucket ${bucket}` : 'the defaults'}`;
 }
 
 export function Progress({ change }: { change: Change }) {
   const parts = phases.map(({ phase, ...rest }) => ({ ...rest, value: change.phases[phase] }));
   return (
     <>
-      <p><b>{changeText(change)}</b>{change.aborting && ', being turned round'}: {plural(change.phases.after, 'arc')} of {count(change.arcs)} done.</p>
+      <p><b>{changeText(change)}</b>{change.aborting && ', rolling back'}: {plural(change.phases.after, 'arc')} of {count(change.arcs)} done.</p>
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
       <ul class="legend">{parts.map(({ name, value, paint }) => <li key={name}><i class={`swatch ${paint}`} />{count(value)} {name}</li>)}</ul>
       {change.waits_for.map((wait) => (
         <p key={wait.node + wait.for}><Sign mood={wait.state === 'alive' ? 'info' : 'warning'}>
-          {wait.for === 'data' ? `${wait.node} has ${plural(wait.arcs, 'arc')} to fetch` : `${wait.node} has not yet heard of the change of ${plural(wait.arcs, 'arc')}`}{wait.state !== 'alive' && `, and is ${wait.state}`}
+          {wait.for === 'data' ? `${wait.node} has ${plural(wait.arcs, 'arc')} to fetch` : `${wait.node} has not confirmed the change of ${plural(wait.arcs, 'arc')}`}{wait.state !== 'alive' && `, and is ${wait.state}`}
         </Sign></p>
       ))}
-      <div class="buttons"><Act run={() => post('/v1/cluster/abort', { change: change.id }).then(soon)}>{change.aborting ? 'Go on after all' : 'Turn it round'}</Act></div>
+      <div class="buttons"><Act run={() => post('/v1/cluster/abort', { change: change.id }).then(soon)}>{change.aborting ? 'Resume change' : 'Abort change'}</Act></div>
     </>
   );
 }
@@ -49,12 +49,12 @@ function Moving() {
   const { remaining } = useAsked<Document>(change ? '/v1/transfers' : null, 1000).data ?? {};
   const rows = (data?.nodes ?? []).flatMap(({ node, incoming = [] }) => incoming.map((row) => ({ to: node, ...row })));
   return (
-    <Panel title="Arcs that move" wide>
-      {change ? <Progress change={change} /> : <p>Every arc is where it belongs. <a href={href('plan')}>Plan a change</a></p>}
-      {change && remaining && remaining.arcs > 0 && <p>Left: {remaining.nodes.map((left) => `${plural(left.arcs, 'arc')}${left.bytes === null ? '' : ` (${bytes(left.bytes)})`} for ${left.node}`).join(', ')}{remaining.seconds !== null && `; about ${duration(remaining.seconds)}`}. Each node fetches a few at a time, the others wait for their turn.</p>}
+    <Panel title="Rebalancing" wide>
+      {change ? <Progress change={change} /> : <p>No change is running. <a href={href('plan')}>Plan a change</a></p>}
+      {change && remaining && remaining.arcs > 0 && <p>Remaining: {remaining.nodes.map((left) => `${plural(left.arcs, 'arc')}${left.bytes === null ? '' : ` (${bytes(left.bytes)})`} for ${left.node}`).join(', ')}{remaining.seconds !== null && `; about ${duration(remaining.seconds)}`}.</p>}
       {!data ? <Refusal problem={problem} what="transfers" /> : rows.length > 0 && (
         <Table
-          label="On the way"
+          label="Active transfers"
           rows={rows}
           id={(row) => `${row.to} ${row.arc}`}
           columns={[
@@ -64,8 +64,8 @@ function Moving() {
             { name: 'Keys', number: true, by: (row) => row.keys, cell: (row) => count(row.keys) },
             { name: 'Bytes', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
             { name: 'Rate', number: true, cell: (row) => (row.ms ? `${bytes((row.bytes / row.ms) * 1000)}/s` : unknown) },
-            { name: 'For', number: true, by: (row) => row.ms, cell: (row) => duration(row.ms / 1000) },
-            { name: 'Trouble', cell: (row) => row.problem && <Sign mood="warning">{row.problem}</Sign> },
+            { name: 'Elapsed', number: true, by: (row) => row.ms, cell: (row) => duration(row.ms / 1000) },
+            { name: 'Error', cell: (row) => row.problem && <Sign mood="warning">{row.problem}</Sign> },
           ]}
         />
       )}
@@ -79,16 +79,16 @@ function Waiting() {
   const turn = (what: string, target?: string) => () => post(`/v1/hints/${what}`, target ? { target } : {}).then(again);
   return (
     <Panel title="Hints" wide aside={data && <Act run={turn(data.paused ? 'resume' : 'pause')}>{data.paused ? 'Resume all' : 'Pause all'}</Act>}>
-      <p>A write for a node that is away is kept by another, and brought when it is back.</p>
+      <p>Writes for an unavailable node are stored as hints and delivered when it returns.</p>
       {!data ? <Refusal problem={problem} what="hints" /> : (
         <Table
-          label="Hints that wait"
+          label="Pending hints"
           rows={rows.filter((row) => row.hints > 0)}
           id={(row) => `${row.holder} ${row.node}`}
-          empty="None waits."
+          empty="No pending hints."
           columns={[
-            { name: 'For', by: (row) => row.node, cell: (row) => row.node },
-            { name: 'Kept by', by: (row) => row.holder, cell: (row) => row.holder },
+            { name: 'Target', by: (row) => row.node, cell: (row) => row.node },
+            { name: 'Stored on', by: (row) => row.holder, cell: (row) => row.holder },
             { name: 'Hints', number: true, by: (row) => row.hints, cell: (row) => count(row.hints) },
             { name: 'Bytes', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
             { name: 'Oldest', number: true, by: (row) => row.oldest_seconds, cell: (row) => duration(row.oldest_seconds) },
@@ -107,16 +107,16 @@ function Comparing() {
   const paused = data?.nodes.some((node) => node.paused);
   const run = (what: string) => () => post(`/v1/anti-entropy/${what}`).then(again);
   return (
-    <Panel title="Repair" wide aside={data && <><Act run={run('run')}>Compare now</Act> <Act run={run(paused ? 'resume' : 'pause')}>{paused ? 'Resume' : 'Pause'}</Act></>}>
-      <p>Replicas compare what they have seen, and exchange what one of them lacks.</p>
+    <Panel title="Anti-entropy" wide aside={data && <><Act run={run('run')}>Run now</Act> <Act run={run(paused ? 'resume' : 'pause')}>{paused ? 'Resume' : 'Pause'}</Act></>}>
+      <p>Replicas compare continuously and fetch the writes that they lack.</p>
       {!data ? <Refusal problem={problem} what="anti-entropy" /> : (
         <Table
-          label="Repair by node"
+          label="Anti-entropy by node"
           rows={data.nodes}
           id={(row) => row.node}
           columns={[
             { name: 'Node', cell: (row) => row.node },
-            { name: 'State', cell: (row) => <Sign mood={row.stale ? 'bad' : row.differing_arcs ? 'warning' : 'good'}>{row.error || (row.paused ? 'paused' : row.differing_arcs ? `${plural(row.differing_arcs, 'arc')} differ` : 'equal')}</Sign> },
+            { name: 'State', cell: (row) => <Sign mood={row.stale ? 'bad' : row.differing_arcs ? 'warning' : 'good'}>{row.error || (row.paused ? 'paused' : row.differing_arcs ? `${plural(row.differing_arcs, 'arc')} out of sync` : 'in sync')}</Sign> },
             { name: 'Rounds', number: true, cell: (row) => count(row.rounds_total) },
             { name: 'Keys repaired', number: true, cell: (row) => count(row.keys_repaired_total) },
             { name: 'Oldest missing', number: true, cell: (row) => (row.oldest_missing_seconds ? duration(row.oldest_missing_seconds) : unknown) },

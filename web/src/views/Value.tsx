@@ -34,9 +34,9 @@ function Shown({ bucket, name, version }: { bucket: string; name: string; versio
   const looks: Look[] = [...(best === 'image' ? ['image' as const] : []), ...(isText(version.bytes) ? ['text' as const, 'json' as const] : []), 'hex'];
   return (
     <>
-      <Switch label="Look" value={look} onChange={setLook} choices={looks.map((value) => ({ value, label: value === 'json' ? 'JSON' : value }))} />
+      <Switch label="Format" value={look} onChange={setLook} choices={looks.map((value) => ({ value, label: value === 'json' ? 'JSON' : value }))} />
       {look === 'image' ? <Picture bucket={bucket} name={name} type={version.type} /> : <pre tabIndex={0} role="group" aria-label="Value">{textOf(version, look)}</pre>}
-      {version.size > version.bytes.length && <p class="quiet">These are the first {bytes(version.bytes.length)} of {bytes(version.size)}. <a href={`..${keyPath('/v1/kv', bucket, name)}`} download={name}>Download it all</a></p>}
+      {version.size > version.bytes.length && <p class="quiet">Showing the first {bytes(version.bytes.length)} of {bytes(version.size)}. <a href={`..${keyPath('/v1/kv', bucket, name)}`} download={name}>Download</a></p>}
     </>
   );
 }
@@ -45,7 +45,7 @@ function Siblings({ versions, onKeep, onMerge }: { versions: Version[]; onKeep: 
   const texts = versions.map((version) => textOf(version));
   return (
     <>
-      <p><Sign mood="warning">{versions.length} writes did not know of each other, so all are kept. Say which is right.</Sign></p>
+      <p><Sign mood="warning">{versions.length} concurrent writes are stored as siblings. Keep one or merge them.</Sign></p>
       <div class="siblings">
         {versions.map((version, i) => (
           <article key={version.etag} aria-label={`Sibling ${i + 1}`}>
@@ -53,7 +53,7 @@ function Siblings({ versions, onKeep, onMerge }: { versions: Version[]; onKeep: 
             <pre tabIndex={0} role="group" aria-label={`Value ${i + 1}`}>
               {differing(texts[i], texts.filter((_, other) => other !== i)).map(({ line, own }, row) => <span key={row} class={own ? 'own' : ''}>{line || ' '}</span>)}
             </pre>
-            <div class="buttons"><Act run={() => onKeep(version)}>Keep this one</Act>{mayWrite.value && <button type="button" onClick={() => onMerge(texts[i])}>Merge from here</button>}</div>
+            <div class="buttons"><Act run={() => onKeep(version)}>Keep this value</Act>{mayWrite.value && <button type="button" onClick={() => onMerge(texts[i])}>Merge</button>}</div>
           </article>
         ))}
       </div>
@@ -73,7 +73,7 @@ function Editor({ text, type, onSave, onEnd }: { text: string; type: string; onS
     try {
       JSON.parse(now);
     } catch (error) {
-      trouble = `This is no JSON yet: ${(error as Error).message}`;
+      trouble = `Invalid JSON: ${(error as Error).message}`;
     }
   }
   return (
@@ -82,7 +82,7 @@ function Editor({ text, type, onSave, onEnd }: { text: string; type: string; onS
       {trouble && <p><Sign mood="warning">{trouble}</Sign></p>}
       <div class="tools">
         <label class="field"><span>Type</span><input value={kind} onInput={(event) => setKind(event.currentTarget.value)} /></label>
-        <div class="buttons"><Act kind="main" run={() => onSave(now, kind)}>Write</Act><button type="button" onClick={onEnd}>Leave it</button></div>
+        <div class="buttons"><Act kind="main" run={() => onSave(now, kind)}>Save</Act><button type="button" onClick={onEnd}>Cancel</button></div>
       </div>
     </div>
   );
@@ -102,9 +102,9 @@ export function Value({ bucket, name }: { bucket: string; name: string }) {
   const save = async (body: BodyInit | null, type = '') => { await write(bucket, name, body, type, context); await load(); };
   const address = new URL(`..${keyPath('/v1/kv', bucket, name)}`, location.href.replace(/[?#].*/, '')).href;
   return (
-    <Panel title={name} aside={<a href={href('ring', { key: `${bucket}/${name}` })}>Where it lies</a>}>
+    <Panel title={name} aside={<a href={href('ring', { key: `${bucket}/${name}` })}>Locate</a>}>
       {versions.length === 0 && <p>{bucket} has no such key.</p>}
-      {versions.length === 1 && <p class="quiet">{first.type}, {bytes(first.size)}, written {new Date(first.modified).toLocaleString()}; {found.replicas} replicas answered.</p>}
+      {versions.length === 1 && <p class="quiet">{first.type}, {bytes(first.size)}, written {new Date(first.modified).toLocaleString()}; {found.replicas} replicas responded.</p>}
       {draft !== null ? (
         <Editor text={draft} type={first?.type ?? 'application/json'} onSave={save} onEnd={() => setDraft(null)} />
       ) : versions.length > 1 ? (
@@ -113,16 +113,16 @@ export function Value({ bucket, name }: { bucket: string; name: string }) {
         <>
           {first && <Shown key={first.etag} bucket={bucket} name={name} version={first} />}
           <div class="buttons">
-            {mayWrite.value && whole && <button type="button" onClick={() => setDraft(first ? textOf(first) : '')}>{first ? 'Edit' : 'Create it'}</button>}
-            {first && <Act kind="danger" sure="Delete it for good" run={() => save(null)}>Delete</Act>}
-            <button type="button" onClick={load}>Read again</button>
+            {mayWrite.value && whole && <button type="button" onClick={() => setDraft(first ? textOf(first) : '')}>{first ? 'Edit' : 'Create'}</button>}
+            {first && <Act kind="danger" sure="Confirm delete" run={() => save(null)}>Delete</Act>}
+            <button type="button" onClick={load}>Refresh</button>
           </div>
         </>
       )}
-      <h3>The same from elsewhere</h3>
-      <Command name="request for curl" text={`curl ${quoted(address)}`} />
+      <h3>Equivalent commands</h3>
+      <Command name="curl command" text={`curl ${quoted(address)}`} />
       <Command name="command" text={`ouro get ${quoted(bucket)} ${quoted(name)}`} />
-      {context && <details><summary>Context</summary><p>Sent as <code>Ouro-Context</code> with a write, it says what that replaces.</p><code>{context}</code></details>}
+      {context && <details><summary>Context</summary><p>Send this as <code>Ouro-Context</code> with a write to replace the values shown.</p><code>{context}</code></details>}
     </Panel>
   );
 }

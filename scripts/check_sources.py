@@ -15,14 +15,16 @@ UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 # An entry of "who" is a folder or a file.
 FORBIDDEN = [
     (re.compile(r"\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now\b"),
-     ("net", "src/cli", "src/client", "tests/net", "tests/integration", "bench"),
+     ("net", "src/cli", "src/client", "tests/net", "tests/integration", "bench",
+      "tests/cli/span_export_test.cpp"),
      "ask the injected Clock"),
     (re.compile(r"\bstd\s*::\s*(random_device|mt19937(_64)?|\w+_distribution)\b|\bs?rand\s*\("),
      ("net", "bench"), "use the injected Random"),
     (re.compile(r"\bstd\s*::\s*(j?thread|async)\b"), ("net", "tests", "bench", "src/cli"),
      "post a job to an injected Lane"),
     (re.compile(r"\bsleep_(for|until)\s*\(\s*std|\bthis_thread\s*::\s*sleep|(?<![\w.>:])(u|nano)?sleep\s*\("),
-     ("net", "src/cli", "bench"), "wait through the injected Clock's Timer"),
+     ("net", "src/cli", "bench", "tests/cli/span_export_test.cpp"),
+     "wait through the injected Clock's Timer"),
     (re.compile(r"(?<![\w>:])::\s*(open|openat|socket|fopen|connect|accept|fsync|rename|unlink)\s*\("),
      ("net", "src/cli", "src/client", "tests/net", "tests/client", "tests/integration", "bench"),
      "use the injected FileSystem or Peers"),

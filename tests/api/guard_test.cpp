@@ -44,6 +44,49 @@ TEST_CASE("where too many requests wait clients are told so, and operators still
   CHECK((**operators).status == 200);
 }
 
+TEST_CASE("a read waits for other clients to take their responses, until its timeout") {
+  constexpr std::size_t large = Unsent::small + 1;
+  Guarded node(100);
+  Handler narrow(node.services(), large);
+  Guard guard(narrow, node.door, node.clock, &narrow.unsent());
+  node.coordinator.found->values = {
+      {SharedBytes(std::string(large, 'x')), "text/plain", "tag", 0, 0, {}}};
+  SharedBytes unread = narrow.unsent().count(SharedBytes(std::string(large, 'y')));
+  HttpRequest request;
+  request.head.method = HttpMethod::get;
+  request.head.target = "/v1/kv/b/k?timeout=10000";
+  request.received = node.clock.now();
+  const auto response = sim::start(node.scheduler, node.life, guard.answer(request));
+  node.scheduler.run_for(7s);
+  CHECK_FALSE(response->has_value());
+  unsigned expected = 503;
+  SECTION("the other client keeps its response") {}
+  SECTION("the other client takes its response") {
+    unread = SharedBytes();
+    expected = 200;
+  }
+  node.scheduler.run_for(2s);
+  REQUIRE(response->has_value());
+  CHECK((**response).status == expected);
+}
+
+TEST_CASE("a large body may wait for memory as long as its request says") {
+  Guarded node(100);
+  HttpHead head;
+  head.method = HttpMethod::put;
+  head.content_length = HttpHandler::small_body + 1;
+  for (const auto& [target, timeout] : {std::pair{"/v1/kv/b/k?w=1&timeout=30000", 30s},
+                                        {"/v1/kv/b/k", 5s},
+                                        {"/v1/kv/b/k?timeout=60001", 5s},
+                                        {"/v1/kv/b/k?timeout=1x", 5s}}) {
+    head.target = target;
+    CHECK(node.guard.admit(head).timeout == timeout);
+    CHECK(node.guard.admit(head).body_expansion == 0);
+  }
+  head.fields.emplace_back("Content-Encoding", "gzip");
+  CHECK(node.guard.admit(head).body_expansion == kv::value_size_max);
+}
+
 TEST_CASE("where there is no room a large body is not even read") {
   Guarded node(0);
   const auto admitted = [&](std::string_view target, std::uint64_t length, bool chunked = false) {

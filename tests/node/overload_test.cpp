@@ -72,6 +72,34 @@ TEST_CASE("batches wait for their turn, and all are carried out") {
   }
 }
 
+TEST_CASE("large values wait for the engines of all replicas, and all are written") {
+  Crowd crowd;
+  constexpr int clients = 12;  // each value fills a memtable, and four full ones stop writes
+  for (int client = 0; client < clients; ++client)
+    crowd.ask(HttpMethod::put, "/v1/kv/b/k" + std::to_string(client) + "?w=3&timeout=9000",
+              std::string(1 << 20, 'v'));
+  CHECK(crowd.answered(201) == clients);
+}
+
+TEST_CASE("a long poll ends when requests are interrupted, and never keeps a node from closing") {
+  Crowd crowd;
+  crowd.ask(HttpMethod::put, "/v1/buckets/w", R"({"watch":true})");
+  crowd.cluster.scheduler().run_for(2s);
+  crowd.ask(HttpMethod::get, "/v1/watch/w?feed=longpoll&timeout=600000");
+  crowd.cluster.scheduler().run_for(2s);
+  const auto poll = crowd.answers.back();
+  REQUIRE_FALSE(poll->has_value());
+  Node& node = crowd.cluster.node(n1);
+  const sim::Life life = crowd.cluster.machine(n1).world().life();
+  REQUIRE(sim::run(crowd.cluster.scheduler(), life, node.close(), 30s));
+  crowd.cluster.scheduler().run_for(1s);
+  CHECK_FALSE(poll->has_value());
+  REQUIRE(sim::run(crowd.cluster.scheduler(), life, node.interrupt_requests(), 1s));
+  crowd.cluster.scheduler().run_for(1s);
+  REQUIRE(poll->has_value());
+  CHECK((**poll).status == 200);
+}
+
 TEST_CASE("lists wait for their turn, and all are answered") {
   Crowd crowd;
   crowd.ask(HttpMethod::post, "/v1/batch", batch_of(50, 0));

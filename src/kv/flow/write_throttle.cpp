@@ -42,9 +42,10 @@ Task<ByteSemaphore::Permit> WriteThrottle::admit(Clock& clock, std::size_t bytes
   // For the first half of the time, large writes leave the last quarter of the backlog to small
   // ones, which are not throttled and would be rejected.
   const Instant halfway = start + (until - start) / 2;
-  while (clock.now() < until &&
-         is_behind(clock.now() < halfway ? pressure_high : pressure_rejecting))
+  while (clock.now() < until) {
+    if (!is_behind(clock.now() < halfway ? pressure_high : pressure_rejecting)) break;
     co_await timer->wait_until(std::min(until, clock.now() + pressure_poll_interval));
+  }
   co_return permit;
 }
 

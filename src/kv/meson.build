@@ -143,9 +143,14 @@ kv_sources = files(
   'coordinator/write_path.cpp',
   'model/write_quorum.cpp',
   'coordinator/write_terms.cpp',
+  'feed/cursor_arcs.cpp',
+  'feed/cursor_issuer.cpp',
   'model/clock_survey.cpp',
   'model/cluster_clock.cpp',
   'model/time_estimate.cpp',
+  'repair/range_rebuild.cpp',
+  'repair/rebuild_marker.cpp',
+  'storage/rebuild_gate.cpp',
 )
 
 kv = declare_dependency(

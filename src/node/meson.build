@@ -15,5 +15,10 @@ node = declare_dependency(
     'clock_log.cpp',
     'clock_monitor.cpp',
     'self_check.cpp',
+    'upkeep/corruption_repair.cpp',
+    'upkeep/reclaim_policy.cpp',
+    'upkeep/space_reclaimer.cpp',
+    'upkeep/startup_repair.cpp',
+    'upkeep/storage_supervisor.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

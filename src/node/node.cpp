@@ -22,6 +22,7 @@
 #include "node/scrub.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -80,6 +81,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
+        supervisor_(world.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -92,6 +94,7 @@ class Node::Impl {
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
+    storage_.upkeep_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -178,6 +181,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
+    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
+      co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -233,7 +238,7 @@ class Node::Impl {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request};
+                             config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -267,6 +272,7 @@ class Node::Impl {
                              {},
                              config_.spans,
                              config_.slow_request,
+                             config_.query_plus_literal,
                              &write_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
@@ -309,6 +315,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    supervisor_.provide(documents);
   }
 
   static Task<std::string> tell_log(api::DocumentRequest request) {
@@ -354,6 +361,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
@@ -379,12 +387,15 @@ class Node::Impl {
 
   Task<void> retire_here() {
     readiness_.retire();
+    supervisor_.retire();
     if (control_) co_await control_->hand_over();
   }
 
   Task<void> close_here() {
     closing_ = true;
+    supervisor_.retire();
     co_await nursery_.close();
+    co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -419,6 +430,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -53,11 +54,13 @@ HttpResponse probed(const Call& call, std::string_view word,
     response.set("Content-Type", "text/plain; charset=utf-8");
     set_body(response, call.asked, SharedBytes(health_text(checks)));
   } else {
-    std::vector<std::string> reasons;
-    for (const HealthCheck& check : checks)
+    std::vector<std::string> reasons, warnings;
+    for (const HealthCheck& check : checks) {
       if (!check.problem.empty()) reasons.push_back(check.problem);
+      if (!check.warning.empty()) warnings.push_back(check.warning);
+    }
     const std::string verdict = (well ? "" : "not ") + std::string(word);
-    response = json_response(call.asked, health_json(verdict, reasons), status);
+    response = json_response(call.asked, health_json(verdict, reasons, warnings), status);
   }
   if (!well) response.set("Retry-After", "1");
   return response;
@@ -81,8 +84,9 @@ HttpResponse get_readyz(const Call& call) {
 HttpResponse get_startupz(const Call& call) { return probed(call, "started", {}); }
 
 HttpResponse get_metrics(const Call& call) {
-  const MetricsFormat format = metrics_format(call.request.head.field("Accept"));
+  const MetricsFormat format = metrics_format(joined_field(call.request.head, "Accept"));
   HttpResponse response = new_response(200, call.asked);
+  vary_by_accept(response);
   response.set("Content-Type", std::string(content_type_of(format)));
   set_body(response, call.asked, SharedBytes(call.services.observatory->metrics().text(format)));
   return response;

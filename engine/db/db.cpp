@@ -36,7 +36,7 @@ DbImpl::DbImpl(OpenedTables tables, FileSystem& files, Lanes lanes, std::unique_
       pages_(std::make_shared<PagePool>(options_.memtable_bytes,
                                         [this] { post(lanes_.flush, &DbImpl::fill_pages_job); })),
       state_([this] { post(lanes_.flush, &DbImpl::free_states_job); }),
-      queue_(std::max(8 * options_.commit_group_bytes, options_.memory_bytes / queue_share)),
+      queue_(std::max(16 * options_.commit_group_bytes, options_.memory_bytes / queue_share)),
       packer_(options_.compress ? std::make_unique<FramePacker>() : nullptr),
       compaction_scheduled_(lanes_.compaction.size()) {}
 

@@ -18,12 +18,13 @@ MemoryPlan plan_memory(std::size_t engine_bytes, std::size_t loops) {
   // The minimum holds the largest body, which is a batch.
   plan.request_bodies = std::clamp(engine_bytes / 8, 16 * mebibyte, 128 * mebibyte);
   // Three quarters of the engine's commit queue. The rest is for small writes.
-  plan.commits = std::max(engine_bytes / 8, 8 * mebibyte) / 4 * 3;
+  plan.commits = std::max(engine_bytes / 8, 16 * mebibyte) / 4 * 3;
+  plan.reads = plan.request_bodies / 2;
   plan.responses_per_loop = std::clamp(engine_bytes / 4 / loops, 32 * mebibyte, 256 * mebibyte);
   // All admitted bodies may be bound for one peer.
   plan.peer_queue = std::max(plan.request_bodies / 2 * 3, 64 * mebibyte);
   // A body exists up to three times: as received, in a log frame, and as received from a peer.
-  plan.process = engine_bytes + 3 * plan.request_bodies +
+  plan.process = engine_bytes + 3 * plan.request_bodies + plan.reads +
                  loops * (plan.responses_per_loop + largest_response) + fixed_overhead;
   return plan;
 }

@@ -8,8 +8,9 @@ namespace ouro::node {
 
 /// All in bytes.
 struct MemoryPlan {
-  std::size_t request_bodies = 0;      ///< Large request bodies being read or written, in total.
-  std::size_t commits = 0;             ///< Large writes in the engine's commit queue, in total.
+  std::size_t request_bodies = 0;  ///< Large request bodies being read or written, in total.
+  std::size_t commits = 0;         ///< Large writes in the engine's commit queue, in total.
+  std::size_t reads = 0;  ///< Large values held by reads that wait for other replicas, in total.
   std::size_t responses_per_loop = 0;  ///< Large responses that clients have not read yet.
   std::size_t peer_queue = 0;          ///< Unsent messages on one connection to a peer.
   /// The bound on resident memory, without the allowances per connection and per stalled peer.

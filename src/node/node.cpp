@@ -417,7 +417,8 @@ class Node::Impl {
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
   const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
-  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
+  kv::WriteThrottle write_throttle_{{memory_.commits, memory_.reads},
+                                    [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Control> control_;

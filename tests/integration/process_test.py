@@ -91,12 +91,14 @@ class OpenFiles(ProcessTest):
 
 class Memory(ProcessTest):
     def test_large_values_wait_their_turn_within_the_memory_bound(self):
-        server = self.server(loops=2)
-        server.start("--memory-mib", "64")
+        servers = [self.server(name, loops=2) for name in "ab"]
+        servers[0].start("--memory-mib", "64")
+        servers[1].start("--memory-mib", "64", "--join", servers[0].peer)
+        cluster.commit_staged(servers[0].node)
         value = os.urandom(8 * MIB)
 
         def ask(method, number):
-            with contextlib.closing(self.connect(server)) as wire:
+            with contextlib.closing(self.connect(servers[number % 2])) as wire:
                 wire.request(method, f"/v1/kv/b/k{number}?timeout=60000", value if method == "PUT" else None)
                 response = wire.getresponse()
                 body = response.read()
@@ -105,10 +107,11 @@ class Memory(ProcessTest):
         with concurrent.futures.ThreadPoolExecutor(40) as clients:
             self.assertEqual(set(clients.map(ask, ["PUT"] * 40, range(40))), {(201, b"")})
             self.assertEqual(set(clients.map(ask, ["GET"] * 40, range(40))), {(200, True)})
-        proc = pathlib.Path(f"/proc/{server.process.pid}")
-        if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
-            peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
-            self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes"))
+        for server in servers:
+            proc = pathlib.Path(f"/proc/{server.process.pid}")
+            if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
+                peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+                self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes"))
 
     def test_the_default_number_of_loops_follows_cpu_affinity(self):
         server = self.server(loops=None)

@@ -13,7 +13,7 @@ struct ThrottledEngine : VirtualTime {
   /// Keeps the permit for a second, as a slow commit does.
   Task<bool> write(std::size_t bytes) {
     const Instant deadline = clock.now() + std::chrono::seconds(4);
-    const ByteSemaphore::Permit permit = co_await throttle.admit(clock, bytes, deadline);
+    const ByteSemaphore::Permit permit = co_await throttle.admit_write(clock, bytes, deadline);
     ++admitted;
     co_await sleep_until(clock, clock.now() + std::chrono::seconds(1));
     co_return permit.granted();
@@ -25,7 +25,7 @@ struct ThrottledEngine : VirtualTime {
   }
 
   engine::Pressure pressure;
-  WriteThrottle throttle{100, [this] { return pressure; }};
+  WriteThrottle throttle{{.committing = 100, .reading = 10}, [this] { return pressure; }};
   int admitted = 0;
 };
 
@@ -57,6 +57,26 @@ TEST_CASE("a large write leaves headroom to small ones for half of its time") {
   CHECK(node.admitted_after(1900) == 0);
   CHECK(node.admitted_after(200) == 1);
   node.admitted_after(2000);
+}
+
+TEST_CASE("a large read waits for the memory of earlier reads, at most until its deadline") {
+  ThrottledEngine node;
+  ByteSemaphore::Permit first = node.throttle.try_admit_read(8);
+  CHECK(first.granted());
+  CHECK_FALSE(node.throttle.try_admit_read(8).granted());
+  const auto read = [&node](int seconds) {
+    const Instant deadline = node.clock.now() + std::chrono::seconds(seconds);
+    return sim::start(node.scheduler, node.life, node.throttle.admit_read(node.clock, 8, deadline));
+  };
+  auto hurried = read(1);
+  const auto patient = read(10);
+  node.admitted_after(2000);
+  CHECK_FALSE(hurried->value().granted());
+  hurried.reset();
+  CHECK_FALSE(patient->has_value());
+  first.release();
+  node.admitted_after(1);
+  CHECK(patient->value().granted());
 }
 
 TEST_CASE("a large write does not wait for a full disk") {

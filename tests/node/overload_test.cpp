@@ -72,13 +72,16 @@ TEST_CASE("batches wait for their turn, and all are carried out") {
   }
 }
 
-TEST_CASE("large values wait for the engines of all replicas, and all are written") {
+TEST_CASE("large values wait for the engines of all replicas, and all are written and read") {
   Crowd crowd;
   constexpr int clients = 12;  // each value fills a memtable, and four full ones stop writes
   for (int client = 0; client < clients; ++client)
     crowd.ask(HttpMethod::put, "/v1/kv/b/k" + std::to_string(client) + "?w=3&timeout=9000",
               std::string(1 << 20, 'v'));
   CHECK(crowd.answered(201) == clients);
+  for (int client = 0; client < clients; ++client)
+    crowd.ask(HttpMethod::get, "/v1/kv/b/k" + std::to_string(client));
+  CHECK(crowd.answered(200) == clients);
 }
 
 TEST_CASE("a long poll ends when requests are interrupted, and never keeps a node from closing") {

@@ -1,6 +1,7 @@
 #include "kv/coordinator/read_path.hpp"
 
 #include "kv/flow/epochs.hpp"
+#include "kv/flow/write_throttle.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/context.hpp"
@@ -130,6 +131,14 @@ Found found_of(const Placed& placed, const Object& object, const DotSet& context
   found.epoch = placed.view->epoch();
   found.as_of = as_of;
   return found;
+}
+
+/// The size of the local copy if it is large enough to be throttled, else 0.
+std::size_t throttled_size(const std::optional<LocalObject>& here) {
+  std::size_t bytes = 0;
+  if (here)
+    for (const Sibling& sibling : here->object.live) bytes += size_of(sibling);
+  return bytes > WriteThrottle::small_value ? bytes : 0;
 }
 
 /// What a read wants, and what this node's memory has of it.
@@ -387,6 +396,7 @@ Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
   if (auto wrong = check_name(request.name)) co_return std::move(*wrong);
   if (with_.loop.clock().now() >= request.deadline) co_return too_late(0, 1, false);
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(request.deadline);
+  ByteSemaphore::Permit memory;
   while (true) {
     Placed placed = place(with_.metadata.view(), request.name);
     const Epoch epoch = placed.view->epoch();
@@ -395,6 +405,16 @@ Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
     const WallTime as_of = with_.time();
     std::optional<LocalObject> here = at_hand(placed, as_of, journey);
     if (here && demands->r == 1) co_return found_here(placed, *here, as_of);
+    const WriteThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
+    if (const std::size_t bytes = throttled_size(here); bytes > 0 && throttle != nullptr) {
+      if (!memory.granted()) memory = throttle->try_admit_read(bytes);
+      if (!memory.granted()) {
+        here.reset();  // read again when there is memory to keep it
+        memory = co_await throttle->admit_read(with_.loop.clock(), bytes, request.deadline);
+        if (!memory.granted()) co_return too_late(0, demands->r, false);
+        continue;
+      }
+    }
     Question question{std::move(placed), *demands, request.deadline, as_of, std::move(here)};
     Reading reading(with_, tracer_, std::move(question), journey);
     Outcome<Found> outcome = co_await reading.run();

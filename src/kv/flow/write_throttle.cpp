@@ -16,6 +16,20 @@ constexpr Duration pressure_poll_interval = std::chrono::milliseconds(5);
 constexpr unsigned pressure_high = 750;
 constexpr unsigned pressure_rejecting = 1000;
 
+Task<ByteSemaphore::Permit> wait_for_permit(const ByteSemaphore& budget, Clock& clock,
+                                            std::size_t bytes, Instant until) {
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  const std::shared_ptr<Timer> timer = clock.make_timer();
+  auto wake = [weak = std::weak_ptr(timer), executor] {
+    asio::post(executor, [weak] {
+      if (const std::shared_ptr<Timer> waiting = weak.lock()) waiting->wake();
+    });
+  };
+  ByteSemaphore::Permit permit = budget.acquire(bytes, std::move(wake));
+  while (!permit.granted() && clock.now() < until) co_await timer->wait_until(until);
+  co_return permit;
+}
+
 }  // namespace
 
 // Only a backlog clears by waiting. A full disk or a failed flush is reported at once.
@@ -25,26 +39,29 @@ bool WriteThrottle::is_behind(unsigned permille) const {
          (pressure.reason == "memtables" || pressure.reason == "level 0");
 }
 
-Task<ByteSemaphore::Permit> WriteThrottle::admit(Clock& clock, std::size_t bytes,
-                                                 Instant deadline) const {
-  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+ByteSemaphore::Permit WriteThrottle::try_admit_read(std::size_t bytes) const {
+  ByteSemaphore::Permit permit = reading_.acquire(bytes, [] {});
+  if (!permit.granted()) permit.release();
+  return permit;
+}
+
+Task<ByteSemaphore::Permit> WriteThrottle::admit_read(Clock& clock, std::size_t bytes,
+                                                      Instant deadline) const {
+  return wait_for_permit(reading_, clock, bytes, deadline);
+}
+
+Task<ByteSemaphore::Permit> WriteThrottle::admit_write(Clock& clock, std::size_t bytes,
+                                                       Instant deadline) const {
   const Instant start = clock.now();
   const Instant until = std::min(deadline, start + throttle_wait_max);
-  const std::shared_ptr<Timer> timer = clock.make_timer();
-  auto wake = [weak = std::weak_ptr(timer), executor] {
-    asio::post(executor, [weak] {
-      if (const std::shared_ptr<Timer> waiting = weak.lock()) waiting->wake();
-    });
-  };
-  ByteSemaphore::Permit permit = committing_.acquire(bytes, std::move(wake));
-  while (!permit.granted() && clock.now() < until) co_await timer->wait_until(until);
+  ByteSemaphore::Permit permit = co_await wait_for_permit(committing_, clock, bytes, until);
 
   // For the first half of the time, large writes leave the last quarter of the backlog to small
   // ones, which are not throttled and would be rejected.
   const Instant halfway = start + (until - start) / 2;
   while (clock.now() < until) {
     if (!is_behind(clock.now() < halfway ? pressure_high : pressure_rejecting)) break;
-    co_await timer->wait_until(std::min(until, clock.now() + pressure_poll_interval));
+    co_await sleep_until(clock, std::min(until, clock.now() + pressure_poll_interval));
   }
   co_return permit;
 }

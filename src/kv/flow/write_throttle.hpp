@@ -1,4 +1,5 @@
-// Makes large writes wait for the storage engine instead of being rejected by it.
+// Makes operations on large values wait for their turn, so that they neither fail nor exhaust
+// memory.
 #pragma once
 
 #include "base/byte_semaphore.hpp"
@@ -14,27 +15,38 @@ namespace ouro::kv {
 
 /// The engine rejects a commit when its queue is full or when flushing or compaction is behind. A
 /// few large values are enough for that, so they pass through here first, on coordinators and
-/// replicas alike. A permit covers only the local commit and never a call to another node, so nodes
-/// cannot deadlock on each other's permits. One per node; usable from every event loop.
+/// replicas alike. A write's permit covers only the local commit, and replicas serve reads without
+/// a permit, so nodes cannot deadlock on each other's permits. One per node; usable from every
+/// loop.
 class WriteThrottle {
  public:
-  /// Writes up to this size are not throttled.
-  static constexpr std::size_t small_write = std::size_t{16} << 10;
+  /// Values up to this size are not throttled.
+  static constexpr std::size_t small_value = std::size_t{16} << 10;
 
-  /// `capacity`: bytes of large writes that may be committing at once; less than the engine's
-  /// commit queue holds. `pressure` is called from any loop.
-  WriteThrottle(std::size_t capacity, std::function<engine::Pressure()> pressure)
-      : committing_(capacity), pressure_(std::move(pressure)) {}
+  /// In bytes of large values.
+  struct Limits {
+    std::size_t committing = 0;  ///< Less than the engine's commit queue holds.
+    std::size_t reading = 0;     ///< Held by coordinators while other replicas respond.
+  };
+  /// `pressure` is called from any loop.
+  WriteThrottle(Limits limits, std::function<engine::Pressure()> pressure)
+      : committing_(limits.committing), reading_(limits.reading), pressure_(std::move(pressure)) {}
 
   /// Waits until the engine can take `bytes` more, but not beyond `deadline` or ten
   /// seconds. The caller then attempts the write either way, and keeps the permit until it is done.
   /// `clock` is that of the calling loop.
-  Task<ByteSemaphore::Permit> admit(Clock& clock, std::size_t bytes, Instant deadline) const;
+  Task<ByteSemaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
+
+  /// A permit to keep `bytes` in memory during a read; empty if it would have to wait.
+  ByteSemaphore::Permit try_admit_read(std::size_t bytes) const;
+  /// The same with waiting. The permit is not granted if `deadline` came first.
+  Task<ByteSemaphore::Permit> admit_read(Clock& clock, std::size_t bytes, Instant deadline) const;
 
  private:
   bool is_behind(unsigned permille) const;
 
   ByteSemaphore committing_;
+  ByteSemaphore reading_;
   std::function<engine::Pressure()> pressure_;
 };
 

@@ -31,13 +31,13 @@ struct WriteDemand {
 template <class T>
 Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write) {
   const ByteSemaphore::Permit permit =
-      co_await home.throttle->admit(home.loop->clock(), demand.bytes, demand.deadline);
+      co_await home.throttle->admit_write(home.loop->clock(), demand.bytes, demand.deadline);
   co_return co_await std::move(write);
 }
 
 template <class T>
 Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
-  if (home.throttle == nullptr || demand.bytes <= WriteThrottle::small_write) return write;
+  if (home.throttle == nullptr || demand.bytes <= WriteThrottle::small_value) return write;
   return write_when_admitted(home, demand, std::move(write));
 }
 

@@ -137,7 +137,7 @@ kv_sources = files(
   'wire/wire.cpp',
   'wire/wire_parts.cpp',
   'flow/turns.cpp',
-  'flow/write_throttle.cpp',
+  'flow/value_throttle.cpp',
   'coordinator/write_many.cpp',
   'coordinator/write_parts.cpp',
   'coordinator/write_path.cpp',

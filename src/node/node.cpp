@@ -8,7 +8,7 @@
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
@@ -275,7 +275,7 @@ class Node::Impl {
                              config_.spans,
                              config_.slow_request,
                              config_.query_plus_literal,
-                             &write_throttle_,
+                             &value_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
@@ -419,7 +419,7 @@ class Node::Impl {
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
   const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
-  kv::WriteThrottle write_throttle_{{memory_.commits, memory_.reads},
+  kv::ValueThrottle value_throttle_{{memory_.commits, memory_.reads},
                                     [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;

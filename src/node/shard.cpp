@@ -78,7 +78,7 @@ std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<S
   std::vector<kv::Homes::Home> all;
   for (const auto& shard : shards)
     all.push_back(
-        {&shard->loop, &shard->home, &shard->repair.lag(), nullptr, shard->parts_.write_throttle});
+        {&shard->loop, &shard->home, &shard->repair.lag(), nullptr, shard->parts_.value_throttle});
   return all;
 }
 

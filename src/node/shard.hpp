@@ -80,7 +80,7 @@ class Shard {
     SpanSink* spans = nullptr;
     Duration slow_request = {};
     bool query_plus_literal = false;
-    const kv::WriteThrottle* write_throttle = nullptr;
+    const kv::ValueThrottle* value_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;
   };
   Shard(Loop& loop, std::size_t index, Parts parts);

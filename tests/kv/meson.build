@@ -67,7 +67,7 @@ suites += {'kv': [
     'turns_test.cpp',
     'view_fence_test.cpp',
     'write_terms_test.cpp',
-    'write_throttle_test.cpp',
+    'value_throttle_test.cpp',
     'wire_test.cpp',
     'shown_test.cpp',
     'retries_test.cpp',

@@ -1,7 +1,7 @@
 #include "kv/coordinator/read_path.hpp"
 
 #include "kv/flow/epochs.hpp"
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/context.hpp"
@@ -138,7 +138,7 @@ std::size_t throttled_size(const std::optional<LocalObject>& here) {
   std::size_t bytes = 0;
   if (here)
     for (const Sibling& sibling : here->object.live) bytes += size_of(sibling);
-  return bytes > WriteThrottle::small_value ? bytes : 0;
+  return bytes > ValueThrottle::small_value ? bytes : 0;
 }
 
 /// What a read wants, and what this node's memory has of it.
@@ -405,7 +405,7 @@ Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
     const WallTime as_of = with_.time();
     std::optional<LocalObject> here = at_hand(placed, as_of, journey);
     if (here && demands->r == 1) co_return found_here(placed, *here, as_of);
-    const WriteThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
+    const ValueThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
     if (const std::size_t bytes = throttled_size(here); bytes > 0 && throttle != nullptr) {
       if (!memory.granted()) memory = throttle->try_admit_read(bytes);
       if (!memory.granted()) {

@@ -1,5 +1,5 @@
 #include "kv/replica/homes.hpp"
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 
 #include <memory>
 #include <span>
@@ -17,7 +17,7 @@ std::size_t written_bytes(const AddressedFrame& told) {
   return bytes;
 }
 
-/// What WriteThrottle needs to know of writes that are committed together.
+/// What ValueThrottle needs to know of writes that are committed together.
 struct WriteDemand {
   template <class Write>
   explicit WriteDemand(std::span<const Write> writes) : deadline(writes.front().deadline) {
@@ -37,7 +37,7 @@ Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write)
 
 template <class T>
 Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
-  if (home.throttle == nullptr || demand.bytes <= WriteThrottle::small_value) return write;
+  if (home.throttle == nullptr || demand.bytes <= ValueThrottle::small_value) return write;
   return write_when_admitted(home, demand, std::move(write));
 }
 

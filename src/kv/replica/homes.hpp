@@ -15,7 +15,7 @@
 
 namespace ouro::kv {
 
-class WriteThrottle;
+class ValueThrottle;
 
 /// As seen from one loop; for use on that loop only. Borrows loops and stores.
 class Homes {
@@ -25,7 +25,7 @@ class Homes {
     HomeStore* store;
     const Lag* lag = nullptr;
     const Lag* startup_lag = nullptr;
-    const WriteThrottle* throttle = nullptr;  ///< Null: large writes do not wait.
+    const ValueThrottle* throttle = nullptr;  ///< Null: large values do not wait.
   };
   /// `homes[i]` holds the arcs that `map` gives to loop i; `here` is the caller's own, or nowhere.
   static constexpr std::size_t nowhere = static_cast<std::size_t>(-1);

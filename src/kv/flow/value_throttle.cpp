@@ -1,4 +1,4 @@
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 
 #include "runtime/coroutine.hpp"
 
@@ -33,24 +33,24 @@ Task<ByteSemaphore::Permit> wait_for_permit(const ByteSemaphore& budget, Clock& 
 }  // namespace
 
 // Only a backlog clears by waiting. A full disk or a failed flush is reported at once.
-bool WriteThrottle::is_behind(unsigned permille) const {
+bool ValueThrottle::is_behind(unsigned permille) const {
   const engine::Pressure pressure = pressure_();
   return pressure.permille >= permille &&
          (pressure.reason == "memtables" || pressure.reason == "level 0");
 }
 
-ByteSemaphore::Permit WriteThrottle::try_admit_read(std::size_t bytes) const {
+ByteSemaphore::Permit ValueThrottle::try_admit_read(std::size_t bytes) const {
   ByteSemaphore::Permit permit = reading_.acquire(bytes, [] {});
   if (!permit.granted()) permit.release();
   return permit;
 }
 
-Task<ByteSemaphore::Permit> WriteThrottle::admit_read(Clock& clock, std::size_t bytes,
+Task<ByteSemaphore::Permit> ValueThrottle::admit_read(Clock& clock, std::size_t bytes,
                                                       Instant deadline) const {
   return wait_for_permit(reading_, clock, bytes, deadline);
 }
 
-Task<ByteSemaphore::Permit> WriteThrottle::admit_write(Clock& clock, std::size_t bytes,
+Task<ByteSemaphore::Permit> ValueThrottle::admit_write(Clock& clock, std::size_t bytes,
                                                        Instant deadline) const {
   const Instant start = clock.now();
   const Instant until = std::min(deadline, start + throttle_wait_max);

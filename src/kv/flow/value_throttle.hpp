@@ -18,7 +18,7 @@ namespace ouro::kv {
 /// replicas alike. A write's permit covers only the local commit, and replicas serve reads without
 /// a permit, so nodes cannot deadlock on each other's permits. One per node; usable from every
 /// loop.
-class WriteThrottle {
+class ValueThrottle {
  public:
   /// Values up to this size are not throttled.
   static constexpr std::size_t small_value = std::size_t{16} << 10;
@@ -29,7 +29,7 @@ class WriteThrottle {
     std::size_t reading = 0;     ///< Held by coordinators while other replicas respond.
   };
   /// `pressure` is called from any loop.
-  WriteThrottle(Limits limits, std::function<engine::Pressure()> pressure)
+  ValueThrottle(Limits limits, std::function<engine::Pressure()> pressure)
       : committing_(limits.committing), reading_(limits.reading), pressure_(std::move(pressure)) {}
 
   /// Waits until the engine can take `bytes` more, but not beyond `deadline` or ten

@@ -1,4 +1,4 @@
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 
 #include "runtime/coroutine.hpp"
 #include "tests/support/catch.hpp"
@@ -6,7 +6,7 @@
 
 #include <chrono>
 
-namespace ouro::kv::write_throttle_test {
+namespace ouro::kv::value_throttle_test {
 namespace {
 
 struct ThrottledEngine : VirtualTime {
@@ -25,7 +25,7 @@ struct ThrottledEngine : VirtualTime {
   }
 
   engine::Pressure pressure;
-  WriteThrottle throttle{{.committing = 100, .reading = 10}, [this] { return pressure; }};
+  ValueThrottle throttle{{.committing = 100, .reading = 10}, [this] { return pressure; }};
   int admitted = 0;
 };
 
@@ -88,4 +88,4 @@ TEST_CASE("a large write does not wait for a full disk") {
 }
 
 }  // namespace
-}  // namespace ouro::kv::write_throttle_test
+}  // namespace ouro::kv::value_throttle_test

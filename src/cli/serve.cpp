@@ -16,6 +16,7 @@
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
 #include "net/os/signals.hpp"
+#include "net/peer/host_addresses.hpp"
 #include "node/node.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
@@ -51,6 +52,8 @@ node::NodeConfig node_config(const Config& config) {
     made.self = self.id;
   }
   for (const PeerPlace& place : config.join) made.seeds.push_back({place.host, place.port});
+  made.require_all_founders = config.require_all_founders;
+  made.bootstrap_expect = config.bootstrap_expect.value_or(0);
   made.name = self.name;
   made.zone = self.zone;
   made.weight = self.weight;
@@ -343,6 +346,9 @@ Status serve(const ServeCommand& command, const Config& config) {
   };
   node::NodeConfig told = node_config(config);
   told.spans = &spans;
+  told.resolve = [&world](std::string host, Instant deadline) {
+    return net::host_addresses(world.control(), std::move(host), deadline);
+  };
   told.resources = [&budget] { return budget.resources(); };
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);

@@ -8,11 +8,12 @@
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
@@ -41,35 +42,6 @@ using namespace std::chrono_literals;
 constexpr Duration poll_again = 5ms;
 constexpr Duration settling_time = 200ms;
 constexpr Duration settling_max = 2s;
-
-// What an empty directory would found by default does not count for one that joined a cluster.
-Status settle_founding(NodeConfig& config, const Storage& storage) {
-  if (!config.founding || config.founding->cluster != 0) return {};
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (!*known || (*known)->node == config.self) return {};
-  config.founding.reset();
-  config.self = NodeId{};
-  return {};
-}
-
-// What must be right before anything is begun, so that the user hears of it at once.
-Status check_config(const NodeConfig& config, const Storage& storage) {
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (config.founding) {
-    cluster::Settings settings = *config.founding;
-    if (settings.cluster == 0) settings.cluster = 1;  // drawn or read later
-    const Result<cluster::State> state = cluster::found(settings);
-    if (!state) return state.error();
-    if (member(*state, config.self) == nullptr)
-      return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
-  } else if (!*known && config.seeds.empty()) {
-    return Error{ErrorCode::invalid_argument,
-                 "the data directory is empty: name a member to --join, or found a cluster"};
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -134,6 +106,7 @@ class Node::Impl {
 
  private:
   Task<void> live() {
+    supervisor_.start();
     Status begun = co_await begin();
     // What a database says that has failed. To others it means that this node left as it was asked.
     if (!begun && !closing_ && begun.error().code == ErrorCode::closed)
@@ -142,24 +115,32 @@ class Node::Impl {
     begun_ = std::move(begun);
   }
 
+  Task<Result<cluster::Identity>> settle_identity() {
+    const auto known = cluster::read_identity(*storage_.meta, system_table);
+    if (!known) co_return known.error();
+    if (*known) co_return resume_identity(world_, storage_, config_);
+    bootstrapper_ = std::make_unique<Bootstrapper>(
+        Bootstrapper::Parts{world_, storage_, config_, run_, closing_});
+    co_return co_await bootstrapper_->run();
+  }
+
   Task<Status> begin() {
     const Status sound =
         forget_after_repair(storage_, world_.files(), config_, world_.control().random());
     if (!sound) co_return sound.error();
-    const Result<cluster::Identity> identity =
-        co_await settle_identity(world_, storage_, config_, run_, closing_);
+    const Result<cluster::Identity> identity = co_await settle_identity();
     if (!identity) co_return identity.error();
     identity_ = *identity;
-    PeerIdentity name{identity_->cluster, identity_->node, identity_->boot};
-    const Status listening = co_await world_.start_peers(name);
+    const Status listening = co_await world_.start_peers(peer_identity_of(*identity_));
     if (!listening) co_return listening.error();
 
     const auto failed = [this](Error why) {
       if (failed_ && !closing_) failed_(std::move(why));
     };
     hint_reader_.changed(1);  // nobody has looked yet whether there are any
-    control_ = std::make_unique<Control>(
-        Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
+    control_ = std::make_unique<Control>(Control::Parts{world_, storage_, hint_reader_, config_,
+                                                        *identity_, run_, bootstrapper_ != nullptr},
+                                         failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
     administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
@@ -182,8 +163,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
-    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
-      co_return loaded;
+    const Status loaded = supervisor_.load(node, reader_.rebuilding(), identity_->instance);
+    if (!loaded) co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -198,6 +179,7 @@ class Node::Impl {
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
     begin_scrub();
+    supervisor_.start_upkeep();
     co_return Status();
   }
 
@@ -274,7 +256,7 @@ class Node::Impl {
                              config_.spans,
                              config_.slow_request,
                              config_.query_plus_literal,
-                             &write_throttle_,
+                             &value_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
@@ -374,6 +356,7 @@ class Node::Impl {
     const raft::GroupStatus group = control_->metadata().group().status();
     SelfSigns signs;
     if (group.stopped) signs.metadata_stopped = group.problem;
+    signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;
     signs.registered = control_->fence().may_mint();
     signs.epoch = control_->metadata().view()->epoch();
@@ -446,9 +429,11 @@ class Node::Impl {
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
   const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
-  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
+  kv::ValueThrottle value_throttle_{{memory_.commits, memory_.reads},
+                                    [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
+  std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;

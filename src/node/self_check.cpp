@@ -52,6 +52,10 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
                       .text = "cannot coordinate writes until a majority of the metadata voters "
                               "has registered its start",
                       .fix = "ouro cluster status"});
+  if (!signs.foreign_peer.empty())
+    faults.push_back({.code = "foreign_founding",
+                      .text = "has met a node of another founding: " + signs.foreign_peer,
+                      .fix = "ouro node logs"});
   if (signs.catching_up)
     faults.push_back({.code = "catching_up",
                       .text = "is catching up with the other replicas after its start",

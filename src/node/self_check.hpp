@@ -19,6 +19,7 @@ namespace ouro::node {
 /// What a node can see of itself without asking any other.
 struct SelfSigns {
   std::string metadata_stopped;  ///< Why the metadata log has stopped for good; empty: it runs.
+  std::string foreign_peer;      ///< Describes a node of another founding that was met lately.
   bool forgot = false;           ///< See raft::GroupStatus.
   bool registered = true;
   bool catching_up = false;  ///< With a reachable co-owner, since the start.

@@ -367,7 +367,9 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
   Json removed = Json::array();
   for (const auto& [id, gone] : state.removed)
     removed.push_back({{"id", to_integer(id)}, {"name", gone.name}, {"epoch", gone.removed}});
+  const Json founding = state.founding_id != 0 ? Json(hex16(state.founding_id)) : Json();
   return dump_json(Json{{"cluster", hex16(state.cluster)},
+                        {"founding", founding},
                         {"epoch", state.epoch},
                         {"as_of", rfc3339(look.wall)},
                         {"self", node_name(state, look.self)},

@@ -18,7 +18,8 @@ TEST_CASE("a node that dies before it hears that it was let in is that member wh
   cluster.kill(machine);
   cluster.start(machine);
   const auto registered = [&] {
-    return cluster.ready(machine) && cluster.state(n1)->members.at(NodeId(4)).boot == 2;
+    const Boot boot = cluster.state(n1)->members.at(NodeId(4)).boot;
+    return cluster.ready(machine) && boot > 1 && boot == cluster.node(machine).identity().boot;
   };
   CHECK(cluster.wait(30s, registered));
   CHECK_FALSE(cluster.failure(machine).has_value());

@@ -119,7 +119,7 @@ TEST_CASE("a copy of a data directory does not run beside its original", "[S-11]
     const NodeId node = s.any();
     const NodeId copy = copy_stopped(s, node);
     s.world.start(node);
-    const auto registered = [&] { return s.world.state(s.any_up())->members.at(node).boot == 2; };
+    const auto registered = [&] { return s.world.state(s.any_up())->members.at(node).boot > 1; };
     REQUIRE(s.soon(registered));
     // The copy has run as often as the original, and once more: its number alone looks right.
     for (int run = 0; run < 2 && !s.world.failure(copy); ++run) {

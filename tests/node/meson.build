@@ -2,7 +2,7 @@
 sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
     'clock_witness.cpp', 'timed_operations.cpp',
-    dependencies: [node, sim, catch2], override_options: ['optimization=1']),
+    dependencies: [node, sim, catch2], override_options: light_optimization),
   dependencies: [node, sim])
 
 suites += {'node': [
@@ -31,4 +31,6 @@ suites += {'node': [
     'write_terms_test.cpp',
     'clock_log_test.cpp',
     'clock_sim_test.cpp',
+    'resource_faults_test.cpp',
+    'storage_upkeep_test.cpp',
   ), [sim_cluster, json]]}

@@ -13,6 +13,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
@@ -40,35 +41,6 @@ using namespace std::chrono_literals;
 constexpr Duration poll_again = 5ms;
 constexpr Duration settling_time = 200ms;
 constexpr Duration settling_max = 2s;
-
-// What an empty directory would found by default does not count for one that joined a cluster.
-Status settle_founding(NodeConfig& config, const Storage& storage) {
-  if (!config.founding || config.founding->cluster != 0) return {};
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (!*known || (*known)->node == config.self) return {};
-  config.founding.reset();
-  config.self = NodeId{};
-  return {};
-}
-
-// What must be right before anything is begun, so that the user hears of it at once.
-Status check_config(const NodeConfig& config, const Storage& storage) {
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (config.founding) {
-    cluster::Settings settings = *config.founding;
-    if (settings.cluster == 0) settings.cluster = 1;  // drawn or read later
-    const Result<cluster::State> state = cluster::found(settings);
-    if (!state) return state.error();
-    if (member(*state, config.self) == nullptr)
-      return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
-  } else if (!*known && config.seeds.empty()) {
-    return Error{ErrorCode::invalid_argument,
-                 "the data directory is empty: name a member to --join, or found a cluster"};
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -142,24 +114,32 @@ class Node::Impl {
     begun_ = std::move(begun);
   }
 
+  Task<Result<cluster::Identity>> settle_identity() {
+    const auto known = cluster::read_identity(*storage_.meta, system_table);
+    if (!known) co_return known.error();
+    if (*known) co_return resume_identity(world_, storage_, config_);
+    bootstrapper_ = std::make_unique<Bootstrapper>(
+        Bootstrapper::Parts{world_, storage_, config_, run_, closing_});
+    co_return co_await bootstrapper_->run();
+  }
+
   Task<Status> begin() {
     const Status sound =
         forget_after_repair(storage_, world_.files(), config_, world_.control().random());
     if (!sound) co_return sound.error();
-    const Result<cluster::Identity> identity =
-        co_await settle_identity(world_, storage_, config_, run_, closing_);
+    const Result<cluster::Identity> identity = co_await settle_identity();
     if (!identity) co_return identity.error();
     identity_ = *identity;
-    PeerIdentity name{identity_->cluster, identity_->node, identity_->boot};
-    const Status listening = co_await world_.start_peers(name);
+    const Status listening = co_await world_.start_peers(peer_identity_of(*identity_));
     if (!listening) co_return listening.error();
 
     const auto failed = [this](Error why) {
       if (failed_ && !closing_) failed_(std::move(why));
     };
     hint_reader_.changed(1);  // nobody has looked yet whether there are any
-    control_ = std::make_unique<Control>(
-        Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
+    control_ = std::make_unique<Control>(Control::Parts{world_, storage_, hint_reader_, config_,
+                                                        *identity_, run_, bootstrapper_ != nullptr},
+                                         failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
     administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
@@ -423,6 +403,7 @@ class Node::Impl {
                                     [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
+  std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;

@@ -36,4 +36,7 @@ suites += {'node': [
     'storage_upkeep_test.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
+    'restore_faults.cpp',
+    'restore_sim_test.cpp',
+    'restore_test.cpp',
   ), [sim_cluster, json]]}

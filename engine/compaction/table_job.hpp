@@ -53,7 +53,7 @@ class TableJob {
     /// What lies below the output. Nothing: unknown, all of it may be older (a flush).
     std::optional<OlderData> older;
     /// True for an entry that a file outside the job's input hides from every reader. May be null.
-    std::function<bool(const Entry&)> shadowed;
+    std::function<bool(const Entry&)> shadowed = {};
   };
 
   /// `source` must outlive the job.

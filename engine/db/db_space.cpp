@@ -16,11 +16,9 @@ constexpr std::uint64_t reserve_floor_divisor = 4;
 
 }  // namespace
 
-// Room for one flush and for rewriting one table file.
+// Room for one flush and for rewriting any one table file. Merged runs of level 0 may be large.
 std::uint64_t DbImpl::reserve_bytes() const {
-  const std::uint64_t file =
-      managed_.load() ? std::min<std::uint64_t>(largest_file_.load(), options_.table_file_bytes)
-                      : 0;
+  const std::uint64_t file = managed_.load() ? largest_file_.load() : 0;
   return options_.memtable_bytes + std::max<std::uint64_t>(options_.memtable_bytes, file);
 }
 

@@ -24,7 +24,7 @@ struct HealthSigns {
   bool knows_cluster = false;   ///< It has the members and the ring, however old.
   std::string storage_problem;  ///< Why the engine takes no writes; empty: it does.
   std::string retreat;          ///< Why it wants no new clients; empty: it does.
-  std::string storage_warning;  ///< Corruption that is not repaired yet.
+  std::string storage_warning = {};  ///< Corruption that is not repaired yet.
 };
 
 std::vector<HealthCheck> liveness_checks(const HealthSigns& signs);

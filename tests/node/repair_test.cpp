@@ -74,7 +74,7 @@ TEST_CASE("runs that ended take no room in clocks once all nodes agree on them")
     if (run == 3) early = t.status(n3).clock_bytes;
   }
   const auto closed = t.cluster.state(n3)->closing.closed;
-  CHECK(closed.up_to.at(n1) == 6);
+  CHECK(closed.up_to.at(n1) == t.cluster.node(n1).identity().boot - 1);
   CHECK(t.status(n3).clock_bytes <= early + 32);
   for (const NodeId node : {n1, n2, n3}) {
     CHECK(t.status(node).differing_arcs == 0);

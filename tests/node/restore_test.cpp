@@ -162,6 +162,26 @@ TEST_CASE("after boots were closed a write's context still leaves out a sibling 
   CHECK(bench.done(bench.cluster.get(n1, name, {}, 5s)).values.size() == 2);
 }
 
+// All boots of a removed node are closed, and feature level 1 has no form for a hole in them.
+TEST_CASE("a write's context leaves out a sibling that a removed node wrote") {
+  Bench bench({.nodes = 2});
+  std::vector<std::string> absent;
+  for (int i = 0; i < keys; ++i)
+    absent.push_back(bench.done(bench.cluster.get(n1, {"b", std::to_string(i)}, {}, 5s)).context);
+  bench.put_all(n1, "b");
+  REQUIRE(bench.cluster.carry_out(n1, cluster::StageLeave{n2}, 5s));
+  const auto plan = bench.cluster.plan(n1, 10s);
+  REQUIRE((plan && bench.cluster.commit(n1, plan->hash, 10s)));
+  REQUIRE(bench.cluster.wait(90s, [&] { return bench.cluster.state(n1)->closing.closed.at != 0; }));
+  bench.cluster.scheduler().run_for(3s);
+  for (std::size_t i = 0; i < absent.size(); ++i) {
+    const kv::KeyName name{"b", std::to_string(i)};
+    const auto first = bench.done(bench.cluster.put(n1, name, "a", absent[i], 5s));
+    bench.done(bench.cluster.put(n1, name, "b", first.context, 5s));
+    CHECK(bench.done(bench.cluster.get(n1, name, {}, 5s)).values.size() == 2);
+  }
+}
+
 TEST_CASE("declaring a joiner lost rolls its join back") {
   Bench bench;
   bench.put_all(n1, "b");
@@ -185,7 +205,8 @@ TEST_CASE("declaring a joiner lost rolls its join back") {
 TEST_CASE("a throttled join of small keys takes about as long as its plan says") {
   Bench bench({.nodes = 1, .transfer_bytes_per_second = 8 << 10});
   bench.join();
-  REQUIRE(bench.cluster.plan(n1, 10s));  // measures the node while it is empty
+  bench.cluster.scheduler().run_for(70s);  // the first scrub round shares the throttle
+  REQUIRE(bench.cluster.plan(n1, 10s));    // measures the node while it is empty
   bench.put_all(n1, "b", 200);
   bench.cluster.scheduler().run_for(2s);
   const auto plan = bench.cluster.plan(n1, 10s);

@@ -184,7 +184,8 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
 std::string next_step(What what) {
   switch (what) {
     case What::lost:
-      return "take them out of the lists: ouro cluster leave or replace, then plan and commit";
+      return "remove them: ouro cluster leave or replace, then plan and commit; for a node that "
+             "was still joining, ouro cluster unstage";
     case What::unstage:
       return "see what is still staged: ouro cluster status";
     case What::commit:

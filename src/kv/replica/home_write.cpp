@@ -6,6 +6,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace ouro::kv {
@@ -50,6 +51,14 @@ Error reused() {
 // was not shown.
 DotSet context_after(const Object& object, DotSet context, const Dot& dot) {
   context.subtract(live_dots(object));
+  // A dot cannot always be cut out of closed boots (DotSet::difference). Then they are left out
+  // altogether, which is safe: a context that covers less only replaces less.
+  for (const Sibling& sibling : object.live) {
+    if (sibling.dot == dot || !context.contains(sibling.dot)) continue;
+    DotSet node;
+    node.add_closed({sibling.dot.actor.node, std::numeric_limits<Boot>::max()});
+    context.subtract(node);
+  }
   context.add(dot);
   return context;
 }

@@ -64,7 +64,13 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
     const Status read = read_ahead(offset, size);
     if (!read) return read.error();
   }
-  return table_->decode_block({ahead_.get() + (offset - ahead_begin_), size}, offset);
+  auto block = table_->decode_block({ahead_.get() + (offset - ahead_begin_), size}, offset);
+  // The buffer holds only this block. A merge would otherwise keep each input's large value twice.
+  if (size >= read_ahead_bytes) {
+    ahead_.reset();
+    ahead_begin_ = ahead_end_ = 0;
+  }
+  return block;
 }
 
 Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {

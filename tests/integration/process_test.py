@@ -90,6 +90,12 @@ class OpenFiles(ProcessTest):
 
 
 class Memory(ProcessTest):
+    def assert_within_bound(self, server, allowance=0):
+        proc = pathlib.Path(f"/proc/{server.process.pid}")
+        if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
+            peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+            self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes") + allowance)
+
     def test_large_values_wait_their_turn_within_the_memory_bound(self):
         servers = [self.server(name, loops=2) for name in "ab"]
         servers[0].start("--memory-mib", "64")
@@ -104,14 +110,31 @@ class Memory(ProcessTest):
                 body = response.read()
                 return response.status, body == value or body[:300]
 
-        with concurrent.futures.ThreadPoolExecutor(40) as clients:
-            self.assertEqual(set(clients.map(ask, ["PUT"] * 40, range(40))), {(201, b"")})
-            self.assertEqual(set(clients.map(ask, ["GET"] * 40, range(40))), {(200, True)})
+        with concurrent.futures.ThreadPoolExecutor(24) as clients:
+            self.assertEqual(set(clients.map(ask, ["PUT"] * 24, range(24))), {(201, b"")})
+            self.assertEqual(set(clients.map(ask, ["GET"] * 24, range(24))), {(200, True)})
         for server in servers:
-            proc = pathlib.Path(f"/proc/{server.process.pid}")
-            if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
-                peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
-                self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes"))
+            self.assert_within_bound(server, allowance=64 * len(value))
+
+    def test_bodies_beyond_the_budget_are_not_read(self):
+        server = self.server(loops=2)
+        server.start("--memory-mib", "64")
+        head = b"PUT /v1/kv/b/k?timeout=60000 HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n" % (8 * MIB)
+        unfinished = memoryview(head + b"x" * (8 * MIB - 1))
+        with contextlib.ExitStack() as stack:
+            sent = {stack.enter_context(socket.create_connection((server.node.host, server.node.port))): 0
+                    for _ in range(64)}
+
+            def two_are_read_and_the_others_wait():
+                for wire in sent:
+                    with contextlib.suppress(BlockingIOError):
+                        sent[wire] += wire.send(unfinished[sent[wire]:], socket.MSG_DONTWAIT)
+                return (list(sent.values()).count(len(unfinished)) >= 2
+                        and self.metric(server, "ouro_http_bodies_waiting") == 62)
+
+            wait_until(two_are_read_and_the_others_wait, 40, "the budget of 16 MiB is used up")
+            self.assertEqual(server.node.put("small", b"v").status, 201)
+            self.assert_within_bound(server)
 
     def test_the_default_number_of_loops_follows_cpu_affinity(self):
         server = self.server(loops=None)

@@ -11,7 +11,7 @@
 namespace ouro::kv {
 namespace {
 
-constexpr Duration throttle_wait_max = std::chrono::seconds(10);
+constexpr Duration wait_without_deadline = std::chrono::seconds(10);
 constexpr Duration pressure_poll_interval = std::chrono::milliseconds(5);
 constexpr unsigned pressure_high = 750;
 constexpr unsigned pressure_rejecting = 1000;
@@ -53,7 +53,7 @@ Task<ByteSemaphore::Permit> ValueThrottle::admit_read(Clock& clock, std::size_t 
 Task<ByteSemaphore::Permit> ValueThrottle::admit_write(Clock& clock, std::size_t bytes,
                                                        Instant deadline) const {
   const Instant start = clock.now();
-  const Instant until = std::min(deadline, start + throttle_wait_max);
+  const Instant until = deadline == Instant::max() ? start + wait_without_deadline : deadline;
   ByteSemaphore::Permit permit = co_await wait_for_permit(committing_, clock, bytes, until);
 
   // For the first half of the time, large writes leave the last quarter of the backlog to small

@@ -32,9 +32,9 @@ class ValueThrottle {
   ValueThrottle(Limits limits, std::function<engine::Pressure()> pressure)
       : committing_(limits.committing), reading_(limits.reading), pressure_(std::move(pressure)) {}
 
-  /// Waits until the engine can take `bytes` more, but not beyond `deadline` or ten
-  /// seconds. The caller then attempts the write either way, and keeps the permit until it is done.
-  /// `clock` is that of the calling loop.
+  /// Waits until the engine can take `bytes` more, but not beyond `deadline` (ten
+  /// seconds if there is none). The caller then attempts the write either way, and keeps the permit
+  /// until it is done. `clock` is that of the calling loop.
   Task<ByteSemaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
 
   /// A permit to keep `bytes` in memory during a read; empty if it would have to wait.

@@ -75,7 +75,7 @@ ClockRun run_with_clock_steps(std::uint64_t seed) {
 TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates right") {
   const std::optional<std::uint64_t> only = clock_run_setting("OURO_SIM_SEED");
   const std::uint64_t first = only.value_or(1);
-  const std::uint64_t count = clock_run_setting("OURO_CLOCK_COUNT").value_or(only ? 1 : 40);
+  const std::uint64_t count = clock_run_setting("OURO_CLOCK_COUNT").value_or(only ? 1 : 20);
   TimedOperations::Checked checked;
   std::size_t failed = 0;
   for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {

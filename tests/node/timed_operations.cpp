@@ -2,6 +2,7 @@
 
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -56,6 +57,10 @@ Task<bool> TimedOperations::write_lease(std::string id) {
   if (random_.one_in(3)) request.terms.idempotency_key = id;
   Lease lease{request.name.key, *request.ttl_seconds * timed_second, cluster_.clock().wall()};
   const Instant began = cluster_.clock().now();
+  const std::vector<NodeId> serving = cluster_.serving();
+  lease.dated = !serving.empty() && std::ranges::all_of(serving, [this](NodeId node) {
+    return cluster_.node(node).metadata().view()->feature_level() >= 2;
+  });
   const std::optional<kv::Written> written = co_await put(std::move(request));
   if (!written) co_return false;
   lease.acknowledged = cluster_.clock().wall();
@@ -96,7 +101,7 @@ void TimedOperations::judge(const Lease& lease, const kv::Found& found, WallTime
   for (const kv::FoundValue& value : found.values) {
     if (!is_about(value.expires, lease.sent + lease.ttl, lease.acknowledged + lease.ttl))
       wrong_.push_back(which + "expires at " + std::to_string(value.expires / 1000));
-    if (!is_about(value.modified, lease.sent, lease.acknowledged))
+    if (lease.dated && !is_about(value.modified, lease.sent, lease.acknowledged))
       wrong_.push_back(which + "is dated " + std::to_string(value.modified / 1000));
   }
 }

@@ -47,6 +47,7 @@ class TimedOperations {
     WallTime sent = 0, acknowledged = 0;  // true time
     bool judged = false;                  // the time had to be known
     bool on_majority = false;
+    bool dated = false;  // below feature level 2 the stamp, which may be ahead, is the date
   };
   struct Order {
     kv::Put put;

@@ -171,6 +171,16 @@ TEST_CASE("after all clocks were set back TTLs start at the old time until the n
   CHECK(t.goes_by(-1h, -1h));
 }
 
+TEST_CASE("a majority that is set back shortens no TTL on a node that has just started") {
+  Surveyed t(3);
+  t.run(1s);
+  t.errors = {0s, -1h, -1h};
+  t.run(120s);
+  CHECK(t.goes_by(-1h, 0s));
+  t.run(10s);
+  CHECK(t.goes_by(-1h, -1h));
+}
+
 TEST_CASE("slow replies and replies of former members do not count") {
   Surveyed t(3);
   t.errors = {0s, std::nullopt, std::nullopt};

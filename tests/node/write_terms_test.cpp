@@ -180,6 +180,7 @@ TEST_CASE("of two nodes whose clocks contradict each other neither ends the othe
   const NodeId ahead = GENERATE(n1, n2);
   two.world.machine(ahead).wall().jump(24h);
   for (const NodeId node : {n1, n2}) CHECK(stamped_ahead(two, node, two.write("v"), now) == 0);
+  two.world.scheduler().run_for(2s);  // each has read the other's clock since
   REQUIRE(two.put(n1, two.write("v")).has_value());
   // That one was right, and the other is set.
   two.world.machine(ahead == n1 ? n2 : n1).wall().jump(24h);

@@ -48,6 +48,7 @@ std::optional<ClockOffset> ClockSurvey::read_local(WallTime wall, Instant now) {
   record(local_, wall, now, now);
   if (std::chrono::abs(step) <= clock_tolerance) return std::nullopt;
   stepped_at_ = now;
+  local_confirmed_ = false;
   return step;
 }
 
@@ -110,7 +111,12 @@ TimeEstimate ClockSurvey::estimate(Instant now) {
   const Bounds found = bounds(now);
   if (found.agreed()) track_agreement(local + found.high, now);
   TimeEstimate result{now, local, found.low, found.high, steady_offset(now)};
-  if (!reference_) return result;
+  if (found.agreed() && found.high == ClockOffset()) local_confirmed_ = true;
+  if (!reference_) {
+    // The majority has moved away from a clock that did not: either may be right.
+    if (local_confirmed_) result.to_latest = std::max(found.high, ClockOffset());
+    return result;
+  }
   // The last steady time may still be the true one: on a node that hears no majority, and after a
   // majority was set back, until its new time is steady as well.
   const ClockOffset reference = reference_->offset - local;

@@ -88,6 +88,7 @@ class ClockSurvey {
   std::optional<History> local_;
   std::map<NodeId, std::optional<History>> peers_;
   Instant stepped_at_ = Instant::min();  // of the local clock
+  bool local_confirmed_ = false;         // a majority has agreed with the local clock since then
   std::optional<Reading> agreement_;     // the latest one
   Instant agreement_since_{};
   std::optional<Reading> reference_;  // the latest agreement that had lasted for window()

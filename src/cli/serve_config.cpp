@@ -74,6 +74,10 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                      "only people you trust can reach it"};
   if (!settled) return settled.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
+  if (config->bootstrap_expect > 1U && config->join.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "--bootstrap-expect needs --join with the founders' addresses, or with a DNS name "
+                 "that resolves to them"};
   if (!config->founds() && config->join.empty()) found_alone(*config);
   return config;
 }

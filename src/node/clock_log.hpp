@@ -33,7 +33,8 @@ class ClockLog {
   NameOf name_of_;
   std::optional<Instant> stepped_at_;  // until the clock is steady again
   std::set<NodeId> skewed_;
-  bool disagreeing_ = false;
+  std::optional<Instant> split_since_;
+  bool split_logged_ = false;
   std::optional<Instant> minority_since_;
   bool minority_logged_ = false;
 };

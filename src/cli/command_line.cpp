@@ -1,6 +1,7 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/copies.hpp"
@@ -58,7 +59,7 @@ struct Parser {
 
 void add_node_option(CLI::App& command, std::string& nodes) {
   nodes = node_by_default();
-  command.add_option("--node", nodes, "Nodes to ask, separated by commas (also OURO_NODE)")
+  command.add_option("--node", nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
       ->type_name("URL|HOST:PORT")
       ->capture_default_str();
 }
@@ -69,14 +70,14 @@ Parser::Parser() {
                        "Print the version and exit");
   app.require_subcommand(1);
   app.footer(
-      "  ouro demo --nodes 3                        three nodes on this machine\n"
+      "  ouro demo --nodes 3                        start three local nodes\n"
       "  ouro put cities lisbon '{\"country\":\"PT\"}'  store a value\n"
       "  ouro get cities lisbon                     read it back\n"
-      "  ouro ring locate cities lisbon             where it lies\n"
-      "  ouro cluster status                        the nodes and how they are");
+      "  ouro ring locate cities lisbon             show its replicas\n"
+      "  ouro cluster status                        show the state of each node");
   add_demo();
   add_serve();
-  put_under("Begin");
+  put_under("Getting started");
   add_key("get", "Read a value and write its bytes to standard output", KeyCommand::What::get);
   add_key("put", "Store a value", KeyCommand::What::put);
   add_key("del", "Delete a key", KeyCommand::What::del);
@@ -86,13 +87,13 @@ Parser::Parser() {
   add_ring();
   for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
     add(app, other);
-  put_under("The cluster");
+  put_under("Cluster administration");
   add_config(app, other);
   add_engine();
-  put_under("The files of a node");
+  put_under("Configuration and storage");
   add_shell(app, other);
   add_version();
-  put_under("This program");
+  put_under("Other commands");
 }
 
 /// Groups the commands that have no heading yet in the help.
@@ -104,12 +105,11 @@ void Parser::put_under(const std::string& heading) {
 
 void Parser::add_serve() {
   CLI::App& command =
-      add_command(app, "serve", "Run a node until it is told to stop",
+      add_command(app, "serve", "Run a node in the foreground",
                   "  ouro serve                                 one node, data in ./ouro-data\n"
                   "  ouro serve --config ouro.toml              a node of a cluster\n"
                   "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --insecure\n"
-                  "                                             asks that node's cluster to let it "
-                  "in\n"
+                  "                                             join that node's cluster\n"
                   "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
   add_settings(command, serve);
   command.callback([this] { chosen = serve; });
@@ -117,29 +117,29 @@ void Parser::add_serve() {
 
 void Parser::add_demo() {
   CLI::App& command =
-      add_command(app, "demo", "Run a whole cluster on this machine",
+      add_command(app, "demo", "Run a local demo cluster",
                   "  ouro demo --nodes 3                        start three nodes\n"
-                  "  ouro demo --load                           with something to look at\n"
+                  "  ouro demo --load                           also generate sample traffic\n"
                   "  ouro demo kill n2                          kill -9 one of them\n"
                   "  ouro demo start n2                         start it again");
-  command.add_option("--nodes", demo.nodes, "How many nodes [3]")->check(CLI::Range(1, 32));
-  command.add_option("--dir", demo.dir, "Where all its data is")->capture_default_str();
-  command.add_option("--http-port", demo.http_port, "Port of the first node's clients [7070]")
+  command.add_option("--nodes", demo.nodes, "Number of nodes [3]")->check(CLI::Range(1, 32));
+  command.add_option("--dir", demo.dir, "Directory for the data of all nodes")
+      ->capture_default_str();
+  command.add_option("--http-port", demo.http_port, "HTTP port of the first node [7070]")
       ->check(CLI::Range(1, 65535));
-  command.add_option("--peer-port", demo.peer_port, "Port of the first node for others [7170]")
+  command.add_option("--peer-port", demo.peer_port, "Peer port of the first node [7170]")
       ->check(CLI::Range(1, 65535));
   command
       .add_option("--load", demo.load,
-                  "Ask the nodes something all the time, so that the dashboard has something to "
-                  "show; how often a second [100]")
+                  "Generate sample traffic at this many requests per second [100]")
       ->expected(0, 1)
       ->default_str("100")
       ->check(CLI::Range(1, 1000));
-  command.add_flag("--json", demo.json, "One JSON object per line");
+  command.add_flag("--json", demo.json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   using What = DemoControlCommand::What;
-  add_control(command, "kill", "Kill a node at once (kill -9)", What::kill);
-  add_control(command, "start", "Start a node that ended", What::start);
+  add_control(command, "kill", "Kill a node immediately (kill -9)", What::kill);
+  add_control(command, "start", "Restart a stopped node", What::start);
   add_control(command, "status", "Show the nodes", What::status);
   command.callback([this, &command] {
     if (command.get_subcommands().empty()) chosen = demo;
@@ -151,10 +151,10 @@ void Parser::add_control(CLI::App& demo_app, const std::string& word, const std:
   const bool has_node = what != DemoControlCommand::What::status;
   CLI::App& command =
       add_command(demo_app, word, help, "  ouro demo " + word + (has_node ? " n2" : ""));
-  if (has_node) command.add_option("NODE", control.node, "Its name")->required();
-  auto* const dir = command.add_option("--dir", control.dir, "The directory of the running demo");
+  if (has_node) command.add_option("NODE", control.node, "Node name")->required();
+  auto* const dir = command.add_option("--dir", control.dir, "Directory of the running demo");
   dir->capture_default_str();
-  if (!has_node) command.add_flag("--json", control.json, "One JSON object per line");
+  if (!has_node) command.add_flag("--json", control.json, "Print one JSON object per line");
   command.callback([this, what, dir] {
     control.what = what;
     if (dir->empty()) control.dir = demo.dir;  // `ouro demo --dir D kill n2` means the same
@@ -173,27 +173,30 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
            : "  ouro " + word + " cities lisbon\n  ouro " + word +
                  " cities lisbon --node 127.0.0.1:7071,127.0.0.1:7072");
   command.add_option("BUCKET", key.bucket, "Letters, digits, '.', '_' and '-'")->required();
-  command.add_option("KEY", key.key, "1 to 4096 bytes; slashes are fine")->required();
+  command.add_option("KEY", key.key, "1 to 4096 bytes; may contain slashes")->required();
   if (puts) {
     command.add_option("VALUE", key.value, "Text, @FILE, or - for standard input")->required();
-    command.add_option("--content-type", key.content_type, "Kept with the value");
-    command.add_option("--ttl", key.ttl_seconds, "Seconds until it expires")
-        ->check(CLI::PositiveNumber);
+    command.add_option("--content-type", key.content_type, "Media type to store with the value");
+    add_ttl(command, key.ttl_seconds);
   }
   add_node_option(command, key.nodes);
   if (gets)
-    command.add_option("-r", key.r, "Replicas that must agree");
+    command.add_option("-r", key.r, "Number of replicas that must respond");
   else
-    command.add_option("-w", key.w, "Replicas that must have it");
-  command.add_option("--consistency", key.consistency, "Of how many replicas, in a word")
+    command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
+  command.add_option("--consistency", key.consistency, "Consistency level")
       ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
   if (!gets)
-    command.add_option("--context", key.context, "Replace exactly what an earlier answer showed");
+    command.add_option(
+        "--context", key.context,
+        "Context from an earlier read; only the versions that it covers are replaced");
   add_timeout(command, key.timeout_ms, 60'000);
-  if (gets) command.add_flag("--siblings", key.siblings, "Write concurrent values as JSON");
-  command.add_flag("-v,--verbose", key.verbose, "Say more on standard error, such as the context");
-  command.add_flag("--json", key.json, "The answer as JSON, with its context");
-  command.add_flag("--curl", key.curl, "Print the curl command that does the same, and do nothing");
+  if (gets) command.add_flag("--siblings", key.siblings, "Print concurrent values as JSON");
+  command.add_flag("-v,--verbose", key.verbose,
+                   "Print details, such as the context, to standard error");
+  command.add_flag("--json", key.json, "Print the response as JSON, including the context");
+  command.add_flag("--curl", key.curl,
+                   "Print the equivalent curl command instead of sending the request");
   command.callback([this, what] {
     key.what = what;
     chosen = key;
@@ -201,29 +204,33 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
 }
 
 void Parser::add_ring() {
-  CLI::App& command = add_command(app, "ring", "Show who keeps what",
+  CLI::App& command = add_command(app, "ring", "Show data placement on the ring",
                                   "  ouro ring show\n  ouro ring locate cities lisbon");
   command.require_subcommand(1);
-  CLI::App& show = add_command(command, "show", "Show the nodes and the arcs they own",
-                               "  ouro ring show\n  ouro ring show --json");
-  CLI::App& locate = add_command(command, "locate", "Show which nodes keep a key",
+  CLI::App& show =
+      add_command(command, "show", "Show the nodes and the arcs (partitions) that they own",
+                  "  ouro ring show\n  ouro ring show --json");
+  CLI::App& locate = add_command(command, "locate", "Show which nodes store a key",
                                  "  ouro ring locate cities lisbon");
   locate.add_option("BUCKET", ring.bucket)->required();
   locate.add_option("KEY", ring.key)->required();
   CLI::App& what_if = add_command(
-      command, "what-if", "Show what would still work, or what a change would move",
-      "  ouro ring what-if --down n1 --down n2      what reads and writes would still succeed\n"
-      "  ouro ring what-if --join b --join b:2      what two more nodes in zone b would take\n"
+      command, "what-if", "Predict the effect of node failures or of a topology change",
+      "  ouro ring what-if --down n1 --down n2      availability with two nodes down\n"
+      "  ouro ring what-if --join b --join b:2      data moved to two new nodes in zone b\n"
       "  ouro ring what-if --leave n3");
-  auto* const down = what_if.add_option("--down", ring.down, "A node that would be dead");
-  what_if.add_option("--join", ring.join, "A new node's zone, and perhaps its weight")
+  auto* const down = what_if.add_option("--down", ring.down, "Assume that this node is down");
+  what_if
+      .add_option("--join", ring.join,
+                  "Assume that a node joins in this zone, with an optional weight")
       ->type_name("ZONE[:WEIGHT]")
       ->excludes(down);
-  what_if.add_option("--leave", ring.leave, "A node that would leave")->excludes(down);
+  what_if.add_option("--leave", ring.leave, "Assume that this node leaves")->excludes(down);
   for (CLI::App* const each : {&show, &locate, &what_if}) {
     add_node_option(*each, ring.nodes);
-    each->add_flag("--json", ring.json, "The node's answer as it is");
-    each->add_flag("--curl", ring.curl, "Print the curl command that does the same");
+    each->add_flag("--json", ring.json, "Print the JSON response");
+    each->add_flag("--curl", ring.curl,
+                   "Print the equivalent curl command instead of sending the request");
   }
   show.callback([this] { chosen = ring; });
   what_if.callback([this] {
@@ -238,34 +245,44 @@ void Parser::add_ring() {
 
 void Parser::add_cluster() {
   CLI::App& command = add_command(
-      app, "cluster", "Show the cluster and change it: stage, plan, commit, follow",
-      "  ouro cluster status                        who is there, and what is going on\n"
-      "  ouro cluster leave n2                      stage that n2 shall leave\n"
-      "  ouro cluster plan                          what all that is staged would move\n"
-      "  ouro cluster commit --plan HASH            begin it\n"
-      "  ouro cluster status -f                     follow it to its end");
+      app, "cluster", "Show cluster status; stage, plan and commit topology changes",
+      "  ouro cluster status                        show members and the running change\n"
+      "  ouro cluster leave n2                      stage the removal of n2\n"
+      "  ouro cluster plan                          preview the staged changes\n"
+      "  ouro cluster commit --plan HASH            start the rebalance\n"
+      "  ouro cluster status -f                     follow it until it completes");
   command.require_subcommand(1);
   using What = ClusterCommand::What;
-  CLI::App& status = add_operation(command, "status", "Show members and changes", What::status);
-  status.add_flag("-f,--follow", cluster.follow, "Follow the running change to its end");
-  add_operation(command, "join", "Show which nodes wait to join, and how others would", What::join);
+  CLI::App& status =
+      add_operation(command, "status", "Show members and topology changes", What::status);
+  status.add_flag("-f,--follow", cluster.follow, "Follow the running change until it completes");
+  add_operation(command, "join", "Show the nodes waiting to join, and how to add more", What::join);
   add_stages(command);
-  add_operation(command, "plan", "Show what all that is staged would move", What::plan);
-  CLI::App& commit = add_operation(command, "commit", "Begin what a plan showed", What::commit);
-  commit.add_option("--plan", cluster.plan, "The plan's hash")->required()->type_name("HASH");
-  commit.add_flag("--yes", cluster.yes, "Do not ask");
-  commit.add_flag("-f,--follow", cluster.follow, "Follow the change to its end");
-  CLI::App& abort = add_operation(command, "abort", "Turn the running change round", What::abort);
-  abort.add_option("--change", cluster.change, "Only if it is this one");
-  CLI::App& twice = add_operation(
-      command, "double", "Cut every arc in two, for more nodes; moves nothing", What::double_arcs);
-  twice.add_flag("--dry-run", cluster.dry_run, "Say what it would be, and do nothing");
-  twice.add_option("--to", cluster.arcs, "Only if there are this many then")->type_name("ARCS");
-  twice.add_flag("--yes", cluster.yes, "Do not ask");
-  CLI::App& level = add_operation(command, "feature-level",
-                                  "Let members use what only newer builds understand; never back",
-                                  What::feature_level);
-  level.add_option("LEVEL", cluster.level, "See ouro cluster status")->required();
+  add_operation(command, "plan", "Preview the data movement for the staged changes", What::plan);
+  CLI::App& commit =
+      add_operation(command, "commit", "Commit a plan and start the rebalance", What::commit);
+  commit.add_option("--plan", cluster.plan, "Hash printed by ouro cluster plan")
+      ->required()
+      ->type_name("HASH");
+  commit.add_flag("--yes", cluster.yes, "Do not prompt for confirmation");
+  commit.add_flag("-f,--follow", cluster.follow, "Follow the change until it completes");
+  CLI::App& abort = add_operation(
+      command, "abort", "Abort the running topology change and roll it back", What::abort);
+  abort.add_option("--change", cluster.change, "Abort only if the running change has this ID");
+  CLI::App& twice =
+      add_operation(command, "double", "Double the number of arcs (partitions); moves no data",
+                    What::double_arcs);
+  twice.add_flag("--dry-run", cluster.dry_run, "Show the result without applying it");
+  twice.add_option("--to", cluster.arcs, "Proceed only if this is the resulting number of arcs")
+      ->type_name("ARCS");
+  twice.add_flag("--yes", cluster.yes, "Do not prompt for confirmation");
+  CLI::App& level =
+      add_operation(command, "feature-level", "Raise the cluster's feature level; cannot be undone",
+                    What::feature_level);
+  level
+      .add_option("LEVEL", cluster.level,
+                  "New feature level; ouro cluster status shows the current one")
+      ->required();
   add_recover(command);
 }
 
@@ -287,8 +304,8 @@ void Parser::add_recover(CLI::App& parent) {
                    "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
                    "Follow also a node that knows less than this one");
-  command.add_flag("--yes", recover.yes, "Do not ask");
-  command.add_flag("--json", recover.json, "As JSON");
+  command.add_flag("--yes", recover.yes, "Do not prompt for confirmation");
+  command.add_flag("--json", recover.json, "Print JSON");
   command.callback([this] { chosen = recover; });
 }
 
@@ -296,34 +313,36 @@ void Parser::add_stages(CLI::App& parent) {
   using What = ClusterCommand::What;
   const auto with_node = [&](const char* word, const char* help, What what) -> CLI::App& {
     CLI::App& command = add_operation(parent, word, help, what);
-    command.add_option("NODE", cluster.node, "Its name")->required();
+    command.add_option("NODE", cluster.node, "Node name")->required();
     return command;
   };
-  with_node("leave", "Stage that a node gives up its data and leaves", What::leave);
-  CLI::App& replace =
-      with_node("replace", "Stage that a waiting node takes over from another", What::replace);
-  replace.add_option("--with", cluster.with, "The node that waits to join")
+  with_node("leave", "Stage the removal of a node; its data moves to the other nodes", What::leave);
+  CLI::App& replace = with_node(
+      "replace", "Stage the replacement of a node by one that is waiting to join", What::replace);
+  replace.add_option("--with", cluster.with, "Replacement node, which must be waiting to join")
       ->required()
       ->type_name("NODE");
-  CLI::App& weight = with_node("weight", "Stage another share of the data", What::weight);
+  CLI::App& weight = with_node(
+      "weight", "Stage a change of a node's weight (its share of the data)", What::weight);
   weight.add_option("WEIGHT", cluster.weight)->required()->check(CLI::Range(1, 65535));
-  CLI::App& zone = with_node("zone", "Stage another zone", What::zone);
-  zone.add_option("ZONE", cluster.zone, "What may fail together; \"\" for none")->required();
-  with_node("unstage", "Take back what is staged for a node", What::unstage);
-  CLI::App& lost = add_operation(
-      parent, "lost", "Give up nodes that are dead and will never come back", What::lost);
-  lost.add_option("NODE", cluster.names, "Their names")->required();
+  CLI::App& zone = with_node("zone", "Stage a change of a node's zone", What::zone);
+  zone.add_option("ZONE", cluster.zone, "Failure domain, such as a rack; \"\" for none")
+      ->required();
+  with_node("unstage", "Discard the staged change for a node", What::unstage);
+  CLI::App& lost =
+      add_operation(parent, "lost", "Force-remove nodes that have failed permanently", What::lost);
+  lost.add_option("NODE", cluster.names, "Node names")->required();
   lost.add_flag("--accept-data-loss", cluster.accept_data_loss,
-                "Also when acknowledged writes may be on these nodes alone");
+                "Proceed even if acknowledged writes may exist only on these nodes");
 }
 
 CLI::App& Parser::add_operation(CLI::App& parent, const std::string& word, const std::string& help,
                                 ClusterCommand::What what) {
-  CLI::App& command = add_command(parent, word, help, "  ouro cluster " + word + " -h");
+  CLI::App& command = add_command(parent, word, help, cluster_examples(word));
   add_node_option(command, cluster.nodes);
-  command.add_flag("--json", cluster.json, "The node's answer as it is");
+  command.add_flag("--json", cluster.json, "Print the JSON response");
   command.add_flag("--curl", cluster.curl,
-                   "Print the curl command that does the same, and do nothing");
+                   "Print the equivalent curl command instead of sending the request");
   command.callback([this, what] {
     cluster.what = what;
     chosen = cluster;
@@ -332,32 +351,36 @@ CLI::App& Parser::add_operation(CLI::App& parent, const std::string& word, const
 }
 
 void Parser::add_engine() {
-  CLI::App& command = add_command(
-      app, "engine", "Look at, check and repair the files of a node that is stopped",
-      "  ouro engine stats ouro-data/data               what there is\n"
-      "  ouro engine verify ouro-data/data              is every byte what was written?\n"
-      "  ouro engine repair ouro-data/data --dry-run    what a repair would keep");
+  CLI::App& command =
+      add_command(app, "engine", "Inspect, verify and repair the files of a stopped node",
+                  "  ouro engine stats ouro-data/data               show tables and sizes\n"
+                  "  ouro engine verify ouro-data/data              check for corruption\n"
+                  "  ouro engine repair ouro-data/data --dry-run    preview a repair");
   command.require_subcommand(1);
   using What = EngineCommand::What;
   CLI::App& dump = add_offline(command, "dump", "Print the entries", What::dump);
-  dump.add_option("--table", engine.table, "Only this table")->type_name("NAME");
-  dump.add_option("--from", engine.from, "Begin at this key, as dump prints it or 0x and digits")
+  dump.add_option("--table", engine.table, "Print only this table")->type_name("NAME");
+  dump.add_option("--from", engine.from,
+                  "Start at this key, written as dump prints it or in hexadecimal (0x...)")
       ->type_name("KEY");
-  dump.add_option("--limit", engine.limit, "Print at most so many entries")
+  dump.add_option("--limit", engine.limit, "Maximum number of entries to print")
       ->check(CLI::NonNegativeNumber);
-  dump.add_flag("--keys-only", engine.keys_only, "Without values");
-  add_offline(command, "verify", "Read everything and tell what is damaged", What::verify);
-  add_offline(command, "stats", "Show tables, levels and log", What::stats);
-  add_repair(add_offline(command, "repair", "Make a damaged database open again", What::repair));
+  dump.add_flag("--keys-only", engine.keys_only, "Omit values");
+  add_offline(command, "verify", "Read all files and report corruption", What::verify);
+  add_offline(command, "stats", "Show statistics for tables, levels and the write-ahead log",
+              What::stats);
+  add_repair(add_offline(command, "repair", "Repair a corrupt database so that it can be opened",
+                         What::repair));
 }
 
 void Parser::add_repair(CLI::App& command) {
-  command.add_flag("--dry-run", engine.dry_run, "Only show the plan");
-  command.add_flag("--salvage", engine.salvage, "Take changes from logs behind damage too");
-  command.add_flag("--yes", engine.yes, "Do not ask");
+  command.add_flag("--dry-run", engine.dry_run, "Show the repair plan without applying it");
+  command.add_flag("--salvage", engine.salvage,
+                   "Also recover log records that follow a corrupt region");
+  command.add_flag("--yes", engine.yes, "Do not prompt for confirmation");
   command
       .add_option("--tables", engine.tables,
-                  "All tables in the order of their creation, where no file tells")
+                  "All tables in creation order; required if no file records them")
       ->type_name("NAME[:token]")
       ->delimiter(',');
 }
@@ -365,10 +388,13 @@ void Parser::add_repair(CLI::App& command) {
 CLI::App& Parser::add_offline(CLI::App& parent, const std::string& word, const std::string& help,
                               EngineCommand::What what) {
   CLI::App& command = add_command(parent, word, help, "  ouro engine " + word + " ouro-data/data");
-  command.add_option("DIR", engine.directory, "Of one database: `data` or `meta` of a node")
+  command
+      .add_option("DIR", engine.directory,
+                  "Database directory: `data` or `meta` in a node's data directory")
       ->required();
-  command.add_flag("--json", engine.json,
-                   what == EngineCommand::What::dump ? "One JSON object per line" : "As JSON");
+  command.add_flag(
+      "--json", engine.json,
+      what == EngineCommand::What::dump ? "Print one JSON object per line" : "Print JSON");
   command.callback([this, what] {
     engine.what = what;
     chosen = engine;
@@ -378,7 +404,7 @@ CLI::App& Parser::add_offline(CLI::App& parent, const std::string& word, const s
 
 void Parser::add_version() {
   CLI::App& command = add_command(app, "version", "Print the version", "  ouro version --json");
-  command.add_flag("--json", version.json, "As a JSON object");
+  command.add_flag("--json", version.json, "Print JSON");
   command.callback([this] { chosen = version; });
 }
 

@@ -97,30 +97,29 @@ using Node = cluster::Node;
 constexpr std::array table{
     plain<&Config::data_dir>({.name = "data_dir",
                               .value = "DIR",
-                              .help = "Where the data is. Closed to all other users."}),
+                              .help = "Data directory. Other users are denied access to it."}),
     own<&Node::http_port>({.name = "http_port",
                            .kind = Kind::number,
                            .least = 1,
                            .most = 65535,
-                           .help = "Port of clients."}),
+                           .help = "Port on which this node listens for HTTP clients."}),
     own<&Node::peer_port>({.name = "peer_port",
                            .kind = Kind::number,
                            .least = 1,
                            .most = 65535,
-                           .help = "Port of other nodes."}),
-    plain<&Config::bind>({.name = "bind",
-                          .value = "ADDRESS",
-                          .help =
-                              "The address of this machine to listen on; empty: the node's host, "
-                              "or 127.0.0.1."}),
+                           .help = "Port on which this node listens for peers."}),
+    plain<&Config::bind>(
+        {.name = "bind",
+         .value = "ADDRESS",
+         .help = "Local address to listen on. If empty, the node's host or 127.0.0.1."}),
     plain<&Config::insecure>({.name = "insecure",
                               .kind = Kind::truth,
-                              .help = "Listen on addresses that other machines can reach, although "
-                                      "nothing is authenticated or encrypted yet."}),
+                              .help = "Allow listening on addresses that other machines can reach. "
+                                      "Traffic is neither authenticated nor encrypted."}),
     Setting{.name = "join",
             .kind = Kind::places,
             .value = "HOST:PEERPORT",
-            .help = "Members of a cluster to ask to be let in, HOST:PEERPORT each.",
+            .help = "Members of the cluster to join, each as HOST:PEERPORT.",
             .alone = true,
             .set = set_join,
             .show = show_join},
@@ -138,14 +137,15 @@ constexpr std::array table{
          .kind = Kind::truth,
          .help = "With [[node]] tables, found the cluster only when all of them respond, not a "
                  "majority."}),
-    Setting{.name = "http_names",
-            .kind = Kind::list,
-            .value = "NAME",
-            .flag = "--http-name",
-            .help = "Names besides its address by which clients call the node; \"*\": any.",
-            .live = true,
-            .set = set_names,
-            .show = show_names},
+    Setting{
+        .name = "http_names",
+        .kind = Kind::list,
+        .value = "NAME",
+        .flag = "--http-name",
+        .help = "Host names, besides the node's address, that clients may use; \"*\" allows any.",
+        .live = true,
+        .set = set_names,
+        .show = show_names},
     plain<&Config::query_plus_literal>(
         {.name = "query_plus_literal",
          .kind = Kind::truth,
@@ -153,22 +153,23 @@ constexpr std::array table{
          .live = true}),
     plain<&Config::read_only>({.name = "read_only",
                                .kind = Kind::truth,
-                               .help = "Clients of this node may look, and change nothing.",
+                               .help = "Reject client requests that modify data or the cluster.",
                                .live = true}),
-    own<&Node::name>({.name = "name",
-                      .value = "NAME",
-                      .help = "What people call the node; empty: the cluster names it."}),
+    own<&Node::name>(
+        {.name = "name", .value = "NAME", .help = "Node name. If empty, the cluster assigns one."}),
     own<&Node::zone>({.name = "zone",
                       .value = "ZONE",
-                      .help = "What may fail together with it: a rack, a room."}),
-    own<&Node::weight>({.name = "weight",
-                        .kind = Kind::number,
-                        .least = 1,
-                        .most = 65535,
-                        .help = "Its share of the data, next to the others' weights."}),
-    own<&Node::host>({.name = "advertise",
-                      .value = "HOST",
-                      .help = "Where others reach it; empty: the address it listens on."}),
+                      .help = "Failure domain of the node, such as a rack or a room."}),
+    own<&Node::weight>(
+        {.name = "weight",
+         .kind = Kind::number,
+         .least = 1,
+         .most = 65535,
+         .help = "The node's share of the data, relative to the weights of the other nodes."}),
+    own<&Node::host>(
+        {.name = "advertise",
+         .value = "HOST",
+         .help = "Host at which other nodes reach this node. If empty, the listen address."}),
     plain<&Config::loops>(
         {.name = "loops",
          .kind = Kind::number,
@@ -187,58 +188,57 @@ constexpr std::array table{
          .kind = Kind::number,
          .least = 1,
          .most = 1 << 12,
-         .help = "Of it, what one memtable holds before it is written out."}),
+         .help = "Size in MiB at which a memtable is flushed; counts toward memory_mib."}),
     plain<&Config::scrub_mib_per_second>(
         {.name = "scrub_mib_per_second",
          .kind = Kind::number,
          .least = 0,
          .most = 1 << 12,
-         .help = "How fast the disk is read over in search of damage; 0: never.",
+         .help = "Rate in MiB/s of the background scan for disk corruption; 0 disables it.",
          .live = true}),
     plain<&Config::transfer_mib_per_second>(
         {.name = "transfer_mib_per_second",
          .kind = Kind::number,
          .least = 0,
          .most = 1 << 12,
-         .help = "How fast arcs are fetched from other nodes, for each event loop; 0: as fast as "
-                 "it goes.",
+         .help = "Rate limit in MiB/s for incoming arc transfers, per event loop; 0 for no limit.",
          .live = true}),
-    plain<&Config::drain_seconds>({.name = "drain_seconds",
-                                   .kind = Kind::number,
-                                   .least = 0,
-                                   .most = 3600,
-                                   .help = "How long requests under way may take once the node was "
-                                           "asked to end.",
-                                   .live = true}),
+    plain<&Config::drain_seconds>(
+        {.name = "drain_seconds",
+         .kind = Kind::number,
+         .least = 0,
+         .most = 3600,
+         .help = "Seconds that requests in progress may take to finish at shutdown.",
+         .live = true}),
     plain<&Config::log_level>({.name = "log_level",
                                .words = "trace debug info warn error off",
-                               .help = "How much is logged.",
+                               .help = "Minimum level of the messages that are logged.",
                                .live = true}),
     plain<&Config::log_format>({.name = "log_format",
                                 .words = "logfmt json",
-                                .help = "How a line of the log is written.",
+                                .help = "Format of log lines.",
                                 .live = true}),
     plain<&Config::slow_request_ms>(
         {.name = "slow_request_ms",
          .kind = Kind::number,
          .least = 0,
          .most = 3'600'000,
-         .help = "Answers about data that take longer are in the log; 0: none for that.",
+         .help = "Log data requests slower than this many milliseconds; 0 disables it.",
          .live = true}),
     plain<&Config::trace_endpoint>(
         {.name = "trace_endpoint",
          .kind = Kind::collector,
          .value = "URL",
-         .help = "Where traces go: a collector of OTLP over HTTP, such as http://127.0.0.1:4318; "
-                 "empty: nowhere.",
+         .help = "OTLP/HTTP collector for traces, such as http://127.0.0.1:4318. If empty, traces "
+                 "are not exported.",
          .live = true}),
-    plain<&Config::trace_one_in>(
-        {.name = "trace_one_in",
-         .kind = Kind::number,
-         .least = 0,
-         .most = 1'000'000'000,
-         .help = "Of requests without a traceparent one in so many is traced; 0: none.",
-         .live = true}),
+    plain<&Config::trace_one_in>({.name = "trace_one_in",
+                                  .kind = Kind::number,
+                                  .least = 0,
+                                  .most = 1'000'000'000,
+                                  .help = "Trace one in this many requests that have no "
+                                          "traceparent header; 0 traces none of them.",
+                                  .live = true}),
 };
 
 std::string listed(std::string_view words) {
@@ -355,8 +355,8 @@ std::string settings_json(const Config& config) {
 std::string sample_file() {
   const Config standard;
   std::string text =
-      "# A node of Ouro. Flags are stronger than the environment, and that than this file.\n"
-      "# All settings are here with their defaults; `ouro config check FILE` reads a file over.\n";
+      "# Ouro node configuration. Flags override the environment, which overrides this file.\n# "
+      "All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
   for (const Setting& setting : table)
     text += fmt::format("\n# {}\n#{}", setting.help, toml_line(setting, setting.show(standard)));
   return text;
@@ -369,7 +369,7 @@ std::string settings_table() {
     const std::string shown = setting.show(standard);
     text += fmt::format("| `{}` | `{}` | {} | {}{} |\n", setting.name, environment_name(setting),
                         shown.empty() ? "" : "`" + shown + "`", setting.help,
-                        setting.live ? " May change while it runs." : "");
+                        setting.live ? " Reloadable." : "");
   }
   return text;
 }

@@ -95,6 +95,31 @@ TEST_CASE("times have units") {
   CHECK(has(mistake({"get", "b", "k", "--timeout", "2m"}), "--timeout"));
 }
 
+TEST_CASE("a TTL is in seconds unless it has a unit") {
+  const auto ttl = [](const char* text) {
+    return must_be<KeyCommand>({"put", "b", "k", "v", "--ttl", text}).ttl_seconds;
+  };
+  CHECK(ttl("3600") == 3600U);
+  CHECK(ttl("90s") == 90U);
+  CHECK(ttl("15m") == 900U);
+  CHECK(ttl("1h") == 3600U);
+  CHECK(ttl("7d") == 604'800U);
+  for (const char* text : {"0", "0h", "500ms", "1.5h", "999999999999999999d"}) {
+    CAPTURE(text);
+    CHECK(has(mistake({"put", "b", "k", "v", "--ttl", text}), "--ttl"));
+  }
+}
+
+TEST_CASE("each cluster subcommand has an example of its use") {
+  for (const std::string word : {"status", "join", "leave", "replace", "weight", "zone", "unstage",
+                                 "lost", "plan", "commit", "abort", "double", "feature-level"}) {
+    CAPTURE(word);
+    const std::string text = must_be<Usage>({"cluster", word, "-h"}).text;
+    CHECK(has(text, "Examples:\n  ouro cluster " + word));
+    CHECK(!has(text, "ouro cluster " + word + " -h"));
+  }
+}
+
 TEST_CASE("a mistake is named, with what was probably meant") {
   CHECK(has(mistake({"serv"}), "did you mean \"serve\"?"));
   CHECK(has(mistake({"demo", "kil", "n2"}), "did you mean \"kill\"?"));

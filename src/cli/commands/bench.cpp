@@ -191,19 +191,20 @@ int bench(const BenchArguments& arguments) {
 void add_bench(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<BenchArguments>();
   CLI::App& command = add_command(
-      app, "bench", "Measure how fast the cluster serves",
-      "  ouro bench                                 95 reads to 5 writes, as fast as it goes\n"
-      "  ouro bench --workload a --rate 5000        half writes, 5000 a second (open loop)\n"
+      app, "bench", "Measure the throughput and latency of a cluster",
+      "  ouro bench                                 95% reads, 5% writes, no rate limit\n"
+      "  ouro bench --workload a --rate 5000        50% writes, 5000 per second (open loop)\n"
       "  ouro bench --json > before.json; ouro bench --compare before.json");
   command
       .add_option("--workload", arguments->mix,
-                  "Of YCSB: a half writes, b 5% writes, c reads, d reads of the newest, e scans, "
-                  "f read-modify-write; w only writes")
+                  "YCSB workload: a 50% writes, b 5% writes, c reads only, d reads of recent keys, "
+                  "e scans, f read-modify-write; w writes only")
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f", "w"}))
       ->capture_default_str();
   command
-      .add_option("--rate", arguments->rate,
-                  "Operations a second, each timed from when it was due; 0: as fast as it goes")
+      .add_option(
+          "--rate", arguments->rate,
+          "Operations per second, with latency measured from the scheduled start; 0 for no limit")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
   command.add_option("--connections", arguments->connections)
@@ -213,18 +214,22 @@ void add_bench(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   command.add_option("--keys", arguments->keys)->check(CLI::PositiveNumber)->capture_default_str();
-  command.add_option("--value-size", arguments->value_size, "Bytes")
+  command.add_option("--value-size", arguments->value_size, "Value size in bytes")
       ->check(CLI::Range(0, 8 << 20))
       ->capture_default_str();
-  command.add_option("--bucket", arguments->bucket, "Its keys are overwritten")
+  command.add_option("--bucket", arguments->bucket, "Bucket to use; its keys are overwritten")
       ->capture_default_str();
-  command.add_option("--query", arguments->query, "Parameters of each request, such as \"w=3\"");
-  command.add_flag("--uniform", arguments->uniform, "No key is hotter than another");
-  command.add_flag("--no-load", arguments->no_load, "The keys are there from an earlier run");
-  command.add_option("--compare", arguments->compare, "An earlier result (--json) to compare with")
+  command.add_option("--query", arguments->query,
+                     "Query parameters for each request, such as \"w=3\"");
+  command.add_flag("--uniform", arguments->uniform, "Choose keys with a uniform distribution");
+  command.add_flag("--no-load", arguments->no_load,
+                   "Skip the load phase and use the keys of an earlier run");
+  command
+      .add_option("--compare", arguments->compare,
+                  "Compare with an earlier result saved from --json")
       ->type_name("FILE");
   add_node(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "The result as one JSON object");
+  command.add_flag("--json", arguments->reach.json, "Print the result as one JSON object");
   on_chosen(command, chosen, [arguments] { return bench(*arguments); });
 }
 

@@ -212,7 +212,7 @@ int truncate_bucket(const BucketArguments& arguments) {
 }  // namespace
 
 void add_buckets(CLI::App& app, Chosen& chosen) {
-  CLI::App& group = add_command(app, "bucket", "Show and change how buckets keep their keys",
+  CLI::App& group = add_command(app, "bucket", "Manage buckets and their properties",
                                 "  ouro bucket list\n"
                                 "  ouro bucket set sessions ttl=3600 conflict=lww\n"
                                 "  ouro bucket set users placement=/ require_context=true");
@@ -225,33 +225,34 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
     add_reach(command, arguments->reach);
     return command;
   };
-  CLI::App& list = add_command(group, "list", "Show all that have keys or properties of their own",
-                               "  ouro bucket list");
+  CLI::App& list = add_command(
+      group, "list", "List the buckets that have keys or custom properties", "  ouro bucket list");
   add_reach(list, arguments->reach);
   on_chosen(list, chosen, [arguments] { return list_buckets(arguments->reach); });
-  CLI::App& show = with_name("show", "Show one", "  ouro bucket show sessions");
+  CLI::App& show =
+      with_name("show", "Show the properties of a bucket", "  ouro bucket show sessions");
   on_chosen(show, chosen, [arguments] {
     return ask_and_print(arguments->reach, {"GET", target_of(arguments->name)}, properties_text);
   });
   CLI::App& set = with_name(
-      "set", "Create one, or change it; what is not named stays",
+      "set", "Create or update a bucket; omitted properties are unchanged",
       "  ouro bucket set sessions ttl=3600 conflict=lww durability=os\n"
-      "  ouro bucket set sessions n=5                more replicas: show tells how far they "
-      "are\n"
+      "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
       "Properties: n r w pr pw conflict (siblings, lww) durability (disk, os, memory)\n"
       "  sloppy require_context watch ttl siblings_max value_max placement");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
-  set.add_flag("--dry-run", arguments->dry_run, "Only show what it would be");
+  set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   on_chosen(set, chosen, [arguments] { return set_bucket(*arguments); });
-  CLI::App& truncate = with_name("truncate", "Delete all keys of one, which keeps its properties",
+  CLI::App& truncate = with_name("truncate", "Delete all keys of a bucket and keep its properties",
                                  "  ouro bucket truncate sessions --yes");
-  truncate.add_flag("--yes", arguments->yes, "Do not ask");
-  truncate.add_flag("--dry-run", arguments->dry_run, "Only say how many");
+  truncate.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
+  truncate.add_flag("--dry-run", arguments->dry_run, "Count the keys without deleting them");
   on_chosen(truncate, chosen, [arguments] { return truncate_bucket(*arguments); });
-  CLI::App& drop = with_name("drop", "Delete one with all its keys and its properties",
+  CLI::App& drop = with_name("drop", "Delete a bucket, including its keys and properties",
                              "  ouro bucket drop sessions --yes");
-  drop.add_flag("--yes", arguments->yes, "Do not ask");
-  drop.add_flag("--dry-run", arguments->dry_run, "Only say whether it could be");
+  drop.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
+  drop.add_flag("--dry-run", arguments->dry_run,
+                "Check whether the bucket can be dropped, without dropping it");
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
 }
 

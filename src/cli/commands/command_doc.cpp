@@ -132,7 +132,7 @@ std::string help_text(const CommandDoc& command) {
   text +=
       option_section("Arguments", command.arguments) + option_section("Options", command.options);
   if (command.path != command.word) return text;
-  return text + "\nMore about each: " + command.word +
+  return text + "\nHelp for a command: " + command.word +
          " help COMMAND\nExit codes: " + std::string(exit_codes) + "\n";
 }
 

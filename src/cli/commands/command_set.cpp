@@ -33,7 +33,7 @@ void on_chosen(CLI::App& command, Chosen& chosen, Action run) {
 
 void add_node(CLI::App& command, Reach& reach) {
   reach.nodes = node_by_default();
-  command.add_option("--node", reach.nodes, "Nodes to ask, separated by commas (also OURO_NODE)")
+  command.add_option("--node", reach.nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
       ->type_name("URL|HOST:PORT")
       ->capture_default_str();
 }
@@ -45,17 +45,25 @@ void add_nodes(CLI::App& command, Reach& reach) {
 
 void add_timeout(CLI::App& command, unsigned& milliseconds, int most) {
   const std::map<std::string, unsigned> units{{"ms", 1}, {"s", 1000}, {"m", 60'000}};
-  command.add_option("--timeout", milliseconds, "Milliseconds to wait, or such as 10s")
+  command
+      .add_option("--timeout", milliseconds, "Timeout in milliseconds, or with a unit, such as 10s")
       ->check(CLI::Range(1, most))
       ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::DEFAULT, "TIME"))
       ->capture_default_str();
 }
 
+void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds) {
+  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  command.add_option("--ttl", seconds, "Time to live in seconds, or with a unit: 90s, 15m, 1h, 7d")
+      ->check(CLI::PositiveNumber)
+      ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::DEFAULT, "TIME"));
+}
+
 void add_reach(CLI::App& command, Reach& reach) {
   add_nodes(command, reach);
-  command.add_flag("--json", reach.json, "The node's answer as it is");
+  command.add_flag("--json", reach.json, "Print the JSON response");
   command.add_flag("--curl", reach.curl,
-                   "Print the curl command that does the same, and do nothing");
+                   "Print the equivalent curl command instead of sending the request");
 }
 
 Request Request::post(std::string target, const Json& document) {

@@ -8,8 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,6 +48,8 @@ void add_reach(CLI::App& command, Reach& reach);
 void add_nodes(CLI::App& command, Reach& reach);
 /// --timeout: "500", "500ms", "10s", "5m".
 void add_timeout(CLI::App& command, unsigned& milliseconds, int most);
+/// Adds --ttl, which takes seconds or a number with the unit s, m, h or d.
+void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds);
 /// --node alone, for what waits as long as it takes.
 void add_node(CLI::App& command, Reach& reach);
 

@@ -73,11 +73,11 @@ void add_reload(CLI::App& group, Chosen& chosen) {
     std::string name;
   };
   const auto arguments = std::make_shared<Arguments>();
-  CLI::App& reload =
-      add_command(group, "reload", "Have the nodes of a cluster read their configuration again",
-                  "  ouro config reload               all nodes; what needs a restart is named\n"
-                  "  ouro config reload n2");
-  reload.add_option("NODE", arguments->name, "Only this one");
+  CLI::App& reload = add_command(
+      group, "reload", "Reload the configuration of running nodes",
+      "  ouro config reload               all nodes; lists settings that need a restart\n"
+      "  ouro config reload n2");
+  reload.add_option("NODE", arguments->name, "Node to reload; all nodes by default");
   add_reach(reload, arguments->reach);
   on_chosen(reload, chosen, [arguments] {
     std::string target = "/v1/config/reload";
@@ -99,32 +99,35 @@ void add_reload(CLI::App& group, Chosen& chosen) {
 }  // namespace
 
 void add_config(CLI::App& app, Chosen& chosen) {
-  CLI::App& group = add_command(app, "config", "What a node can be told, and telling it anew",
-                                "  ouro config sample > ouro.toml       every setting, explained\n"
-                                "  ouro config check ouro.toml\n"
-                                "  ouro config show --config ouro.toml --origin\n"
-                                "  ouro config reload                   while the nodes run");
+  CLI::App& group =
+      add_command(app, "config", "Show, validate and reload configuration",
+                  "  ouro config sample > ouro.toml       write a commented sample file\n"
+                  "  ouro config check ouro.toml\n"
+                  "  ouro config show --config ouro.toml --origin\n"
+                  "  ouro config reload                   apply changes to running nodes");
   group.require_subcommand(1);
   const auto arguments = std::make_shared<ConfigArguments>();
-  CLI::App& shown = add_command(group, "show", "Show what ouro serve would run with",
-                                "  ouro config show --origin        and what says so\n"
-                                "  ouro config show --config ouro.toml --loops 2");
+  CLI::App& shown =
+      add_command(group, "show", "Show the effective configuration for ouro serve",
+                  "  ouro config show --origin        include the source of each value\n"
+                  "  ouro config show --config ouro.toml --loops 2");
   add_settings(shown, arguments->serve);
   shown.add_flag("--origin", arguments->origin,
-                 "Whether the file, the environment or nothing said it");
-  shown.add_flag("--json", arguments->json, "As JSON");
+                 "Show the source of each value: default, file, environment or flag");
+  shown.add_flag("--json", arguments->json, "Print JSON");
   on_chosen(shown, chosen, [arguments] { return show(*arguments); });
   CLI::App& checked =
-      add_command(group, "check", "Read a file over", "  ouro config check ouro.toml");
+      add_command(group, "check", "Validate a configuration file", "  ouro config check ouro.toml");
   checked.add_option("FILE", arguments->file)->required();
   on_chosen(checked, chosen, [arguments] { return check_file(*arguments); });
   add_reload(group, chosen);
-  CLI::App& sample = add_command(group, "sample", "Print a file with every setting, explained", "");
+  CLI::App& sample =
+      add_command(group, "sample", "Print a commented sample configuration file", "");
   on_chosen(sample, chosen, [] {
     fmt::print("{}", sample_file());
     return done;
   });
-  CLI::App& table = add_command(group, "table", "Print the settings as a table in Markdown", "");
+  CLI::App& table = add_command(group, "table", "Print the settings as a Markdown table", "");
   on_chosen(table, chosen, [] {
     fmt::print("{}", settings_table());
     return done;

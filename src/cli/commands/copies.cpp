@@ -286,20 +286,21 @@ ImportedLine imported_line(const std::string& line, const std::string& bucket, s
 
 void add_copies(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<CopyArguments>();
-  CLI::App& out = add_command(app, "export", "Write the keys of a bucket as lines of JSON",
+  CLI::App& out = add_command(app, "export", "Export a bucket as newline-delimited JSON",
                               "  ouro export cities --file cities.ndjson");
   add_range(out, *arguments);
-  out.add_option("--file", arguments->file, "Where to; - for standard output")
+  out.add_option("--file", arguments->file, "Output file; - for standard output")
       ->capture_default_str();
   add_nodes(out, arguments->reach);
   on_chosen(out, chosen, [arguments] { return export_bucket(*arguments); });
 
   CLI::App& in =
-      add_command(app, "import", "Store keys from lines of JSON, as export writes them",
+      add_command(app, "import", "Import keys from newline-delimited JSON, as written by export",
                   "  ouro import cities.ndjson\n  ouro import cities.ndjson --bucket towns");
-  in.add_option("FILE", arguments->file, "Or - for standard input")->required();
-  in.add_option("--bucket", arguments->bucket, "Into this one, whatever the lines say");
-  in.add_flag("--dry-run", arguments->dry_run, "Only read the file");
+  in.add_option("FILE", arguments->file, "Input file; - for standard input")->required();
+  in.add_option("--bucket", arguments->bucket,
+                "Import into this bucket instead of the one named in each line");
+  in.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
   add_nodes(in, arguments->reach);
   on_chosen(in, chosen, [arguments] { return import_keys(*arguments); });
 }

@@ -148,22 +148,22 @@ int bundle(const DoctorArguments& arguments) {
 
 void add_doctor(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App& command = add_command(app, "doctor", "Say what is wrong, and what mends it",
+  CLI::App& command = add_command(app, "doctor", "Diagnose problems and suggest fixes",
                                   "  ouro doctor\n  ouro doctor --data-dir /var/lib/ouro");
-  command.add_option("--data-dir", arguments->directory, "Look at this machine's disk too")
+  command.add_option("--data-dir", arguments->directory, "Also check this local data directory")
       ->type_name("DIR");
   add_nodes(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "As JSON");
+  command.add_flag("--json", arguments->reach.json, "Print JSON");
   on_chosen(command, chosen, [arguments] { return doctor(*arguments); });
 }
 
 void add_bundle(CLI::App& debug, Chosen& chosen) {
   const auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App& command = add_command(debug, "bundle", "Put all that tells of a cluster into one file",
+  CLI::App& command = add_command(debug, "bundle", "Collect cluster diagnostics into one archive",
                                   "  ouro debug bundle --file report.tar");
   command.add_option("--file", arguments->file)->capture_default_str();
   command.add_flag("--with-keys", arguments->with_keys,
-                   "Also what names keys: slow requests, hot keys");
+                   "Include diagnostics that contain key names: slow requests, hot keys");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return bundle(*arguments); });
 }

@@ -148,7 +148,7 @@ void add_name(CLI::App& command, EditArguments& arguments) {
 
 void add_edit(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<EditArguments>();
-  CLI::App& change = add_command(app, "edit", "Change a value in your editor (VISUAL, EDITOR)",
+  CLI::App& change = add_command(app, "edit", "Edit a value in your editor (VISUAL, EDITOR)",
                                  "  ouro edit cities lisbon");
   add_name(change, *arguments);
   on_chosen(change, chosen, [arguments] { return edit(*arguments); });
@@ -156,7 +156,8 @@ void add_edit(CLI::App& app, Chosen& chosen) {
       add_command(app, "resolve", "Choose one of a key's concurrent values, or merge them",
                   "  ouro resolve cities lisbon\n  ouro resolve cities lisbon --take 1");
   add_name(settle, *arguments);
-  settle.add_option("--take", arguments->take, "Keep this one, and do not ask");
+  settle.add_option("--take", arguments->take,
+                    "Keep the value with this number, without prompting");
   on_chosen(settle, chosen, [arguments] { return resolve(*arguments); });
 }
 

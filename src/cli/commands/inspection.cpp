@@ -82,10 +82,10 @@ Render list_of(std::string list, std::vector<std::string> names) {
 
 void add_inspection(CLI::App& app, Chosen& chosen) {
   add_node_commands(app, chosen);
-  CLI::App& debug = add_command(app, "debug", "Find out why",
-                                "  ouro debug key cities lisbon   what each replica has of a key\n"
+  CLI::App& debug = add_command(app, "debug", "Inspect replicas, slow requests and hot keys",
+                                "  ouro debug key cities lisbon   show a key on each replica\n"
                                 "  ouro debug slow                the slowest requests\n"
-                                "  ouro debug hot                 the keys asked for most");
+                                "  ouro debug hot                 the most requested keys");
   debug.require_subcommand(1);
   struct Name {
     Reach reach;
@@ -94,7 +94,7 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
   add_bundle(debug, chosen);
   const auto name = std::make_shared<Name>();
   CLI::App& key =
-      add_command(debug, "key", "Show what each replica has of a key, and what a read answers",
+      add_command(debug, "key", "Show a key's state on each replica, and the result of a read",
                   "  ouro debug key cities lisbon");
   key.add_option("BUCKET", name->bucket)->required();
   key.add_option("KEY", name->key)->required();
@@ -106,7 +106,7 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
   });
   add_document(debug, chosen, "slow", "Show the slowest requests", "/v1/slow",
                list_of("requests", {"op", "bucket", "key", "time_us", "outcome", "at"}));
-  add_document(debug, chosen, "hot", "Show the keys that are asked for most", "/v1/hot-keys",
+  add_document(debug, chosen, "hot", "Show the most requested keys", "/v1/hot-keys",
                list_of("keys", {"bucket", "key", "requests"}));
 }
 

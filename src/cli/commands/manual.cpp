@@ -101,8 +101,8 @@ std::string parts(const std::vector<const CommandDoc*>& commands,
 
 std::string common_end(std::string_view see) {
   return fmt::format(
-      ".SH EXIT STATUS\n{}.\n.SH ENVIRONMENT\n.TP\n\\fBOURO_NODE\\fR\nThe nodes to ask where "
-      "\\-\\-node names none.\n.SH SEE ALSO\n{}\n",
+      ".SH EXIT STATUS\n{}.\n.SH ENVIRONMENT\n.TP\n\\fBOURO_NODE\\fR\nThe nodes to connect to if "
+      "\\-\\-node is not given.\n.SH SEE ALSO\n{}\n",
       exit_codes, see);
 }
 
@@ -146,17 +146,16 @@ ManualPage settings_page() {
   const Config standard;
   std::string text =
       heading("ouro.toml", 5) +
-      ".SH NAME\nouro.toml \\- what a node of Ouro can be told\n.SH DESCRIPTION\n"
-      "Read by \\fBouro serve \\-\\-config\\fR. The environment is stronger than the "
-      "file, and flags are stronger than both: \\fBhttp_port\\fR is "
-      "\\fBOURO_HTTP_PORT\\fR there and \\fB\\-\\-http\\-port\\fR here. "
-      "\\fBouro config sample\\fR prints a file with all settings, \\fBouro config "
-      "check\\fR reads one over.\n.SH SETTINGS\n";
+      ".SH NAME\nouro.toml \\- configuration file of an Ouro node\n.SH DESCRIPTION\nRead by "
+      "\\fBouro serve \\-\\-config\\fR. Environment variables override the file, and flags "
+      "override both: \\fBhttp_port\\fR is \\fBOURO_HTTP_PORT\\fR in the environment and "
+      "\\fB\\-\\-http\\-port\\fR on the command line. \\fBouro config sample\\fR prints a file "
+      "with all settings, \\fBouro config check\\fR validates a file.\n.SH SETTINGS\n";
   for (const Setting& setting : settings()) {
     const std::string value = setting.show(standard);
     text += fmt::format(".TP\n\\fB{}\\fR\n{}{}{}\n", roff(setting.name), roff(setting.help),
                         value.empty() ? "" : " Default: " + roff(value) + ".",
-                        setting.live ? " May change while the node runs." : "");
+                        setting.live ? " Can be reloaded without a restart." : "");
   }
   return {"ouro.toml.5",
           text + ".SH SEE ALSO\n\\fBouro\\-serve\\fR(1), \\fBouro\\-config\\fR(1)\n"};

@@ -88,26 +88,26 @@ int show_log(const LogArguments& arguments) {
 void add_history(CLI::App& group, Chosen& chosen) {
   const auto arguments = std::make_shared<OfNode>();
   CLI::App& command =
-      add_command(group, "history", "Show how nodes looked to each other, and since when",
-                  "  ouro node history n3            who saw n3 dead, and who did not");
-  command.add_option("NODE", arguments->of, "Whom the others saw; all if it is left out");
+      add_command(group, "history", "Show the liveness history of nodes, as seen by their peers",
+                  "  ouro node history n3            which peers marked n3 down, and when");
+  command.add_option("NODE", arguments->of, "Observed node; all nodes by default");
   add_reach(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return show_history(*arguments); });
 }
 
 void add_logs(CLI::App& group, Chosen& chosen) {
   const auto arguments = std::make_shared<LogArguments>();
-  CLI::App& command = add_command(group, "logs", "Show what nodes wrote to their logs lately",
-                                  "  ouro node logs --level warn     of all nodes, in one order\n"
+  CLI::App& command = add_command(group, "logs", "Show recent log messages",
+                                  "  ouro node logs --level warn     all nodes, merged by time\n"
                                   "  ouro node logs n2 --follow");
-  command.add_option("NODE", arguments->node, "Whose; all if it is left out");
-  command.add_option("--level", arguments->level, "The least that is shown")
+  command.add_option("NODE", arguments->node, "Node name; all nodes by default");
+  command.add_option("--level", arguments->level, "Minimum level to show")
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}));
-  command.add_option("--lines", arguments->lines, "The newest so many of each node")
+  command.add_option("--lines", arguments->lines, "Number of recent lines per node")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   add_reach(command, arguments->reach);
-  command.add_flag("-f,--follow", arguments->follow, "Go on with what is written from now on")
+  command.add_flag("-f,--follow", arguments->follow, "Keep printing new messages")
       ->excludes("--json")
       ->excludes("--curl");
   on_chosen(command, chosen, [arguments] { return show_log(*arguments); });
@@ -115,9 +115,10 @@ void add_logs(CLI::App& group, Chosen& chosen) {
 
 void add_node_config(CLI::App& group, Chosen& chosen) {
   const auto arguments = std::make_shared<OfNode>();
-  CLI::App& command = add_command(group, "config", "Show what nodes run with, and what says so",
-                                  "  ouro node config n2");
-  command.add_option("NODE", arguments->of, "Which one; all if it is left out");
+  CLI::App& command = add_command(
+      group, "config", "Show the configuration of running nodes and the source of each value",
+      "  ouro node config n2");
+  command.add_option("NODE", arguments->of, "Node name; all nodes by default");
   add_reach(command, arguments->reach);
   on_chosen(command, chosen, [arguments] {
     std::string target = "/v1/config";
@@ -139,12 +140,12 @@ void add_document(CLI::App& group, Chosen& chosen, const std::string& word, cons
 }
 
 void add_node_commands(CLI::App& app, Chosen& chosen) {
-  CLI::App& group = add_command(app, "node", "Look at nodes",
+  CLI::App& group = add_command(app, "node", "Inspect and maintain nodes",
                                 "  ouro node list\n"
-                                "  ouro node history n3            how the others saw it\n"
+                                "  ouro node history n3            liveness history of n3\n"
                                 "  ouro node logs --level warn");
   group.require_subcommand(1);
-  add_document(group, chosen, "list", "Show how each node is", "/v1/overview", node_table);
+  add_document(group, chosen, "list", "Show the status of each node", "/v1/overview", node_table);
   add_history(group, chosen);
   add_logs(group, chosen);
   add_node_config(group, chosen);

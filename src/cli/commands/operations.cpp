@@ -113,23 +113,24 @@ void add_switch(CLI::App& group, Chosen& chosen, const std::shared_ptr<Arguments
 }
 
 void add_hints(CLI::App& app, Chosen& chosen) {
-  CLI::App& group =
-      add_command(app, "hints", "Writes that wait for nodes which were away",
-                  "  ouro hints list\n  ouro hints sync n3      wait until n3 has everything");
+  CLI::App& group = add_command(app, "hints", "Show and control hinted handoff",
+                                "  ouro hints list\n"
+                                "  ouro hints sync n3      wait until n3 has caught up");
   group.require_subcommand(1);
   const auto arguments = std::make_shared<Arguments>();
-  CLI::App& list = add_command(group, "list", "Show how many wait for whom", "  ouro hints list");
+  CLI::App& list =
+      add_command(group, "list", "Show the pending hints for each node", "  ouro hints list");
   add_reach(list, arguments->reach);
   on_chosen(list, chosen, [arguments] {
     return ask_and_print(arguments->reach, {"GET", "/v1/hints"}, hints_text);
   });
-  add_switch(group, chosen, arguments, "pause", "Deliver none for now", "/v1/hints/pause",
+  add_switch(group, chosen, arguments, "pause", "Pause hint delivery", "/v1/hints/pause",
              "delivery is paused: ouro hints resume goes on");
-  add_switch(group, chosen, arguments, "resume", "Deliver again", "/v1/hints/resume",
+  add_switch(group, chosen, arguments, "resume", "Resume hint delivery", "/v1/hints/resume",
              "hints are delivered");
-  CLI::App& sync =
-      add_command(group, "sync", "Wait until a node has every write that others have now",
-                  "  ouro hints sync n3 --timeout 1m");
+  CLI::App& sync = add_command(
+      group, "sync", "Wait until a node has received all writes that are now pending for it",
+      "  ouro hints sync n3 --timeout 1m");
   sync.add_option("NODE", arguments->target)->required();
   add_reach(sync, arguments->reach);
   on_chosen(sync, chosen, [arguments] {
@@ -141,21 +142,24 @@ void add_hints(CLI::App& app, Chosen& chosen) {
 }
 
 void add_repair(CLI::App& app, Chosen& chosen) {
-  CLI::App& group = add_command(app, "repair", "How equal replicas are, and making them so",
-                                "  ouro repair status\n  ouro repair run         compare all now");
+  CLI::App& group = add_command(app, "repair", "Show and control anti-entropy repair",
+                                "  ouro repair status\n"
+                                "  ouro repair run         repair all arcs now");
   group.require_subcommand(1);
   const auto arguments = std::make_shared<Arguments>();
-  CLI::App& status = add_command(group, "status", "Show what differs", "  ouro repair status");
+  CLI::App& status =
+      add_command(group, "status", "Show anti-entropy progress and differences between replicas",
+                  "  ouro repair status");
   add_reach(status, arguments->reach);
   on_chosen(status, chosen, [arguments] {
     return ask_and_print(arguments->reach, {"GET", "/v1/anti-entropy"}, repair_text);
   });
   const std::string path = "/v1/anti-entropy";
-  add_switch(group, chosen, arguments, "run", "Compare all arcs now", path + "/run",
+  add_switch(group, chosen, arguments, "run", "Run anti-entropy on all arcs now", path + "/run",
              "all arcs are compared: ouro repair status shows what differs");
-  add_switch(group, chosen, arguments, "pause", "Compare none for now", path + "/pause",
+  add_switch(group, chosen, arguments, "pause", "Pause anti-entropy", path + "/pause",
              "anti-entropy is paused: ouro repair resume goes on");
-  add_switch(group, chosen, arguments, "resume", "Compare again", path + "/resume",
+  add_switch(group, chosen, arguments, "resume", "Resume anti-entropy", path + "/resume",
              "anti-entropy runs");
 }
 
@@ -166,7 +170,7 @@ void add_operations(CLI::App& app, Chosen& chosen) {
   add_repair(app, chosen);
   const auto reach = std::make_shared<Reach>();
   CLI::App& transfers =
-      add_command(app, "transfers", "Show arcs on their way between nodes", "  ouro transfers");
+      add_command(app, "transfers", "Show arc transfers between nodes", "  ouro transfers");
   add_reach(transfers, *reach);
   on_chosen(transfers, chosen, [reach] { return show_transfers(*reach); });
 }

@@ -94,13 +94,13 @@ int for_each_key(const ScanArguments& scan, bool values,
 
 void add_range(CLI::App& command, ScanArguments& arguments) {
   command.add_option("BUCKET", arguments.bucket)->required();
-  command.add_option("--prefix", arguments.prefix, "Only keys that begin with this");
-  command.add_option("--start", arguments.start, "Only this key and those after it");
-  command.add_option("--end", arguments.end, "Only keys before this one");
-  command.add_option("--limit", arguments.limit, "So many keys at most")
+  command.add_option("--prefix", arguments.prefix, "Only keys with this prefix");
+  command.add_option("--start", arguments.start, "Start of the key range (inclusive)");
+  command.add_option("--end", arguments.end, "End of the key range (exclusive)");
+  command.add_option("--limit", arguments.limit, "Maximum number of keys")
       ->check(CLI::PositiveNumber);
   command.add_flag("--partial", arguments.partial,
-                   "What there is, where too few nodes answer: keys may be missing");
+                   "Return partial results if too few replicas respond; keys may be missing");
 }
 
 void add_scans(CLI::App& app, Chosen& chosen) {
@@ -108,8 +108,9 @@ void add_scans(CLI::App& app, Chosen& chosen) {
   CLI::App& list = add_command(app, "scan", "List the keys of a bucket",
                                "  ouro scan cities --prefix l\n  ouro scan cities --values --json");
   add_range(list, *arguments);
-  list.add_flag("--values", arguments->values, "With their values");
-  list.add_flag("--reverse", arguments->reverse, "The last first, where keys are in order");
+  list.add_flag("--values", arguments->values, "Include values");
+  list.add_flag("--reverse", arguments->reverse,
+                "Scan in descending order, if the keys are ordered");
   add_reach(list, arguments->reach);
   on_chosen(list, chosen, [arguments] { return scan(*arguments); });
 }

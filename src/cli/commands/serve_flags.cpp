@@ -48,7 +48,9 @@ void add_setting(CLI::App& command, const Setting& setting, ServeCommand& serve)
 }  // namespace
 
 void add_settings(CLI::App& command, ServeCommand& serve) {
-  command.add_option("--config", serve.config, "Read all that follows from a file (man ouro.toml)")
+  command
+      .add_option("--config", serve.config,
+                  "Read settings from a configuration file (man ouro.toml)")
       ->type_name("FILE");
   for (const Setting& setting : settings()) add_setting(command, setting, serve);
 }

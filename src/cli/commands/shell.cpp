@@ -62,9 +62,10 @@ int call(const ApiArguments& arguments) {
 
 void add_api(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<ApiArguments>();
-  CLI::App& command = add_command(app, "api", "Call any route of the REST interface",
-                                  "  ouro api GET /v1/ring\n  ouro api POST /v1/cluster/plan '{}'\n"
-                                  "  ouro api GET /openapi.json          all there are");
+  CLI::App& command = add_command(app, "api", "Send a request to the REST API",
+                                  "  ouro api GET /v1/ring\n"
+                                  "  ouro api POST /v1/cluster/plan '{}'\n"
+                                  "  ouro api GET /openapi.json          list all routes");
   command.add_option("METHOD", arguments->method)
       ->required()
       ->check(CLI::IsMember({"GET", "PUT", "POST", "DELETE"}, CLI::ignore_case));
@@ -73,7 +74,8 @@ void add_api(CLI::App& app, Chosen& chosen) {
   command.add_option("-H,--header", arguments->fields,
                      "\"Name: value\"; may be given several times");
   add_nodes(command, arguments->reach);
-  command.add_flag("--curl", arguments->reach.curl, "Print the curl command that does the same");
+  command.add_flag("--curl", arguments->reach.curl,
+                   "Print the equivalent curl command instead of sending the request");
   on_chosen(command, chosen, [arguments] { return call(*arguments); });
 }
 
@@ -87,7 +89,7 @@ void on_chosen_with(const CLI::App& tree, CLI::App& command, Chosen& chosen,
 
 void add_completion(CLI::App& app, Chosen& chosen) {
   const auto shell = std::make_shared<std::string>();
-  CLI::App& command = add_command(app, "completion", "Print a script that completes commands",
+  CLI::App& command = add_command(app, "completion", "Print a shell completion script",
                                   "  source <(ouro completion bash)\n"
                                   "  ouro completion fish > ~/.config/fish/completions/ouro.fish");
   command.add_option("SHELL", *shell)->required()->check(CLI::IsMember({"bash", "zsh", "fish"}));
@@ -178,15 +180,16 @@ void add_shell(CLI::App& app, Chosen& chosen) {
   const auto words = std::make_shared<std::vector<std::string>>();
   CLI::App& help = add_command(app, "help", "Show the help of a command",
                                "  ouro help cluster plan         the same as ouro cluster plan -h");
-  help.add_option("COMMAND", *words, "Which one; all if it is left out");
+  help.add_option("COMMAND", *words, "Command to describe; lists all commands by default");
   on_chosen_with(app, help, chosen,
                  [words](const CommandDoc& root) { return show_help(root, *words); });
   const auto arguments = std::make_shared<ManualArguments>();
-  CLI::App& manual = add_command(app, "man", "Print a page of the manual",
+  CLI::App& manual = add_command(app, "man", "Print a manual page",
                                  "  ouro man | man -l -\n  ouro man cluster | man -l -\n"
                                  "  ouro man ouro.toml | man -l -      the configuration file");
-  manual.add_option("COMMAND", arguments->words, "About which one; all if it is left out");
-  manual.add_option("--into", arguments->directory, "Write every page into a directory instead")
+  manual.add_option("COMMAND", arguments->words,
+                    "Command whose page to print; the overview by default");
+  manual.add_option("--into", arguments->directory, "Write all pages to this directory")
       ->type_name("DIR");
   on_chosen_with(app, manual, chosen,
                  [arguments](const CommandDoc& root) { return show_manual(root, *arguments); });

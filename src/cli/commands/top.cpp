@@ -62,15 +62,15 @@ int top(const TopArguments& arguments) {
 
 void add_top(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<TopArguments>();
-  CLI::App& command = add_command(app, "top", "Watch the cluster: load, latencies, hints, advice",
+  CLI::App& command = add_command(app, "top", "Monitor load, latency, hints and advice",
                                   "  ouro top\n  ouro top --count 1         once, for a script");
-  command.add_option("--interval", arguments->interval_ms, "Milliseconds between two looks")
+  command.add_option("--interval", arguments->interval_ms, "Refresh interval in milliseconds")
       ->check(CLI::Range(100, 3600000))
       ->capture_default_str();
-  command.add_option("--count", arguments->count, "End after so many looks; 0: never")
+  command.add_option("--count", arguments->count, "Exit after this many refreshes; 0 for no limit")
       ->capture_default_str();
   add_nodes(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "Each look as a line of JSON");
+  command.add_flag("--json", arguments->reach.json, "Print one line of JSON per refresh");
   on_chosen(command, chosen, [arguments] { return top(*arguments); });
 }
 

@@ -81,11 +81,13 @@ void add_watch(CLI::App& app, Chosen& chosen) {
       add_command(app, "watch", "Follow the changes of a bucket that has watch=true",
                   "  ouro bucket set orders watch=true\n  ouro watch orders --prefix 2026/");
   command.add_option("BUCKET", arguments->bucket)->required();
-  command.add_option("--prefix", arguments->prefix, "Only keys that begin with this");
-  command.add_option("--since", arguments->since, "now, 0 (all there is first), or a cursor")
+  command.add_option("--prefix", arguments->prefix, "Only keys with this prefix");
+  command
+      .add_option("--since", arguments->since,
+                  "Starting point: now, 0 (existing keys first), or a cursor")
       ->capture_default_str();
   add_node(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "One JSON object for each change");
+  command.add_flag("--json", arguments->reach.json, "Print one JSON object per change");
   on_chosen(command, chosen, [arguments] { return watch(*arguments); });
 }
 

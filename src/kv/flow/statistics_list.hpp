@@ -12,45 +12,51 @@ namespace ouro::kv {
 template <class Visit>
 void for_each_statistic(Visit&& visit) {
   using S = Statistics;
-  visit("operations", "Operations of clients, by how they ended.", &S::operations, "op", "outcome");
-  visit("operation_duration_seconds", "Where the time of operations goes.", &S::latency, "op",
-        "stage");
-  visit("indeterminate", "Operations that may have happened or not.", &S::indeterminate, "op");
-  visit("siblings_per_read", "Values that reads found under one key.", &S::siblings_per_read);
-  visit("siblings_created", "Writes that left a key with several values.", &S::siblings_created);
-  visit("lww_discarded", "Concurrent values that gave way to a later one.", &S::lww_discarded);
-  visit("expired_values", "Values dropped at the end of their time.", &S::expired);
-  visit("replaced_unseen", "Values that writes without a context replaced.", &S::replaced_unseen);
-  visit("cut_values", "Values dropped because a key had more than a record holds.",
+  visit("operations", "Client operations, by outcome.", &S::operations, "op", "outcome");
+  visit("operation_duration_seconds", "Operation latency, by stage.", &S::latency, "op", "stage");
+  visit("indeterminate", "Operations whose outcome is unknown.", &S::indeterminate, "op");
+  visit("siblings_per_read", "Number of sibling values found per read.", &S::siblings_per_read);
+  visit("siblings_created", "Writes that left a key with siblings.", &S::siblings_created);
+  visit("lww_discarded", "Concurrent values discarded by last-writer-wins.", &S::lww_discarded);
+  visit("expired_values", "Values removed because their TTL expired.", &S::expired);
+  visit("replaced_unseen", "Values replaced by writes without a context.", &S::replaced_unseen);
+  visit("cut_values", "Siblings discarded because a key exceeded the capacity of a record.",
         &S::cut_by_merge);
-  visit("retries_found", "Writes that had been carried out before.", &S::retries_found);
-  visit("forwarded_writes", "Writes that another node coordinated.", &S::forwarded);
+  visit("retries_found", "Retried writes that were recognized as already applied.",
+        &S::retries_found);
+  visit("forwarded_writes", "Writes forwarded to another coordinator.", &S::forwarded);
 
-  visit("digest_mismatches", "Reads whose replicas did not agree.", &S::digest_mismatches);
-  visit("read_repairs", "Replicas that were sent what a read found.", &S::read_repairs, "reason");
-  visit("hedged_reads", "Reads that asked one more replica, for one was slow.", &S::hedges);
+  visit("digest_mismatches", "Reads for which replicas returned different digests.",
+        &S::digest_mismatches);
+  visit("read_repairs", "Read repairs sent to replicas.", &S::read_repairs, "reason");
+  visit("hedged_reads", "Reads sent to an additional replica because one was slow.", &S::hedges);
 
-  visit("sloppy_writes", "Writes that counted a node which is no primary.", &S::sloppy_writes);
-  visit("hints_stored", "Writes kept for nodes that were away.", &S::hints_stored);
-  visit("hints_delivered", "Hints that their target took.", &S::hints_delivered);
-  visit("hints_dropped", "Hints given up, left to anti-entropy.", &S::hints_dropped, "reason");
+  visit("sloppy_writes", "Writes whose quorum included a fallback node.", &S::sloppy_writes);
+  visit("hints_stored", "Hints stored for unavailable replicas.", &S::hints_stored);
+  visit("hints_delivered", "Hints delivered to their target.", &S::hints_delivered);
+  visit("hints_dropped", "Hints dropped; anti-entropy repairs the affected keys.",
+        &S::hints_dropped, "reason");
 
-  visit("anti_entropy_exchanges", "Comparisons of an arc with another owner.", &S::exchanges);
-  visit("anti_entropy_failures", "Comparisons that were broken off.", &S::exchanges_failed);
-  visit("anti_entropy_differing_keys", "Keys found to differ.", &S::differing_keys);
-  visit("anti_entropy_repaired_keys", "Keys mended.", &S::repaired_keys);
+  visit("anti_entropy_exchanges", "Anti-entropy exchanges of an arc with another replica.",
+        &S::exchanges);
+  visit("anti_entropy_failures", "Anti-entropy exchanges that failed.", &S::exchanges_failed);
+  visit("anti_entropy_differing_keys", "Keys that anti-entropy found to differ between replicas.",
+        &S::differing_keys);
+  visit("anti_entropy_repaired_keys", "Keys repaired by anti-entropy.", &S::repaired_keys);
   visit("hand_overs_damaged",
-        "Arcs whose former owner could not read what this node lacked: a write that only it had is "
-        "lost.",
+        "Arc handoffs in which the previous owner could not read data that this node lacked; "
+        "writes stored only there are lost.",
         &S::hand_overs_damaged);
-  visit("dots_trimmed", "Rows of the dot log that all owners had seen.", &S::dots_trimmed);
+  visit("dots_trimmed", "Dot log entries removed after all replicas had seen them.",
+        &S::dots_trimmed);
 
-  visit("scanned_keys", "Keys that scans looked at.", &S::scanned_keys);
-  visit("feed_events", "Changes sent to those who watch.", &S::feed_events);
+  visit("scanned_keys", "Keys examined by scans.", &S::scanned_keys);
+  visit("feed_events", "Change events sent to watchers.", &S::feed_events);
 
-  visit("refusals", "Work turned away for overload.", &S::refusals, "reason");
-  visit("stale_epochs", "Operations begun anew, for the cluster had changed.", &S::stale_epochs);
-  visit("event_loop_lag_seconds", "How late event loops come to their work.", &S::loop_lag);
+  visit("refusals", "Requests rejected because of overload.", &S::refusals, "reason");
+  visit("stale_epochs", "Operations restarted because the cluster epoch changed.",
+        &S::stale_epochs);
+  visit("event_loop_lag_seconds", "Scheduling delay of the event loops.", &S::loop_lag);
 }
 
 }  // namespace ouro::kv

@@ -25,7 +25,7 @@ std::string method_name(HttpMethod method) {
 // Of the many routes only those that were asked have a series.
 void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops) {
   constexpr std::array<const char*, HttpCounts::classes> names{"2xx", "3xx", "4xx", "5xx"};
-  out.counter("ouro_http_requests", "Answers to clients, by route and class of status.");
+  out.counter("ouro_http_requests", "HTTP responses, by route and status class.");
   for (std::size_t route = 0; route <= routes().size(); ++route) {
     const bool known = route < routes().size();
     for (std::size_t digit = 0; digit < names.size(); ++digit) {
@@ -42,7 +42,7 @@ void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops) {
 
 void write_traces(Exposition& out, const SpanSink* spans) {
   if (spans == nullptr) return;
-  out.counter("ouro_trace_spans", "Spans of followed requests, by what became of them.");
+  out.counter("ouro_trace_spans", "Trace spans, by export outcome.");
   out.sample(static_cast<double>(spans->sent.value()), {{"outcome", "sent"}});
   out.sample(static_cast<double>(spans->dropped.value()), {{"outcome", "dropped"}});
 }

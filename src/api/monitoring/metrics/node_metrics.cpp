@@ -16,11 +16,11 @@ constexpr std::size_t peers_max = 64;
 }  // namespace
 
 void write_identity(Exposition& out, const Instruments& instruments, const Vitals& vitals) {
-  out.gauge("ouro_build_info", "Which build runs.");
+  out.gauge("ouro_build_info", "Version of the running build; always 1.");
   out.sample(1, {{"version", vitals.version}});
   const auto view = instruments.metadata.view();
   const cluster::Node* const self = view->node(instruments.self);
-  out.gauge("ouro_node_info", "Which node this is.");
+  out.gauge("ouro_node_info", "Name and zone of this node; always 1.");
   if (self != nullptr) out.sample(1, {{"node", self->name}, {"zone", self->zone}});
 }
 
@@ -29,7 +29,7 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   const auto liveness = instruments.administration.liveness();
   std::map<State, std::size_t> nodes{{State::alive, 1}, {State::suspect, 0}, {State::dead, 0}};
   for (const cluster::MemberLiveness& member : liveness->members) ++nodes[member.state];
-  out.gauge("ouro_cluster_nodes", "Members, as this node sees them.");
+  out.gauge("ouro_cluster_nodes", "Cluster members by liveness, as seen by this node.");
   out.sample(number(nodes[State::alive]), {{"state", "alive"}});
   out.sample(number(nodes[State::suspect]), {{"state", "suspect"}});
   out.sample(number(nodes[State::dead]), {{"state", "dead"}});
@@ -39,15 +39,15 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
     return member == nullptr || member->state != State::dead;
   });
   out.gauge("ouro_cluster_arcs",
-            "Arcs by how many of their replicas are up, as this node sees it.");
+            "Arcs (partitions) by replica availability, as seen by this node.");
   out.sample(number(arcs.full), {{"state", "full"}});
   out.sample(number(arcs.quorum), {{"state", "quorum"}});
   out.sample(number(arcs.unavailable), {{"state", "unavailable"}});
-  out.gauge("ouro_ring_epoch", "The epoch that this node has applied.");
+  out.gauge("ouro_ring_epoch", "Cluster metadata epoch that this node has applied.");
   out.sample(number(view->epoch()));
 
   if (liveness->members.size() > peers_max) return;
-  out.gauge("ouro_peer_round_trip_seconds", "Median of the last probes of a peer.");
+  out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");
   for (const cluster::MemberLiveness& member : liveness->members)
     if (const cluster::Node* const peer = view->node(member.id))
       out.sample(std::chrono::duration<double>(member.round_trip_median).count(),
@@ -59,16 +59,16 @@ void write_clocks(Exposition& out, const Instruments& instruments, const ClockOf
   const cluster::Node* const self = view->node(instruments.self);
   if (view->nodes().size() > peers_max + 1) return;
   out.gauge("ouro_clock_skew_seconds",
-            "How far the clock of a peer is ahead of this node's; negative: behind.");
+            "Offset of a peer's clock from this node's; negative if the peer is behind.");
   for (const auto& [name, ahead] : offsets)
     if (self == nullptr || name != self->name)
       out.sample(std::chrono::duration<double>(ahead).count(), {{"peer", name}});
 }
 
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals) {
-  out.gauge("ouro_hints", "Writes that this node keeps for absent ones.");
+  out.gauge("ouro_hints", "Hints stored on this node for unavailable replicas.");
   out.sample(number(vitals.hints.count));
-  out.gauge("ouro_hints_bytes", "What they take on disk, by the node that they are for.");
+  out.gauge("ouro_hints_bytes", "Disk space used by hints, by target node.");
   const auto view = instruments.metadata.view();
   for (const cluster::Node& node : view->nodes()) {
     const auto target = vitals.hints.targets.find(node.name);
@@ -76,19 +76,19 @@ void write_hints(Exposition& out, const Instruments& instruments, const Vitals& 
     if (node.id != instruments.self && (known || view->nodes().size() <= peers_max))
       out.sample(known ? number(target->second.bytes) : 0, {{"target", node.name}});
   }
-  out.gauge("ouro_hints_oldest_seconds", "How long the oldest of them has waited.");
+  out.gauge("ouro_hints_oldest_seconds", "Age of the oldest stored hint.");
   out.sample(vitals.hints.oldest_seconds);
-  out.gauge("ouro_transfers", "Arcs on their way to this node.");
+  out.gauge("ouro_transfers", "Incoming arc transfers.");
   out.sample(number(vitals.transfers));
 }
 
 void write_process(Exposition& out, const Vitals& vitals) {
   const Resources& has = vitals.resources;
-  out.gauge("ouro_disk_free_bytes", "What can still be written to the disk with the data.");
+  out.gauge("ouro_disk_free_bytes", "Available space on the data disk.");
   out.sample(number(has.disk_free));
-  out.gauge("ouro_disk_size_bytes", "How large that disk is.");
+  out.gauge("ouro_disk_size_bytes", "Total size of the data disk.");
   out.sample(number(has.disk_total));
-  out.gauge("ouro_memory_budget_bytes", "What the data engine may use.");
+  out.gauge("ouro_memory_budget_bytes", "Memory budget of the storage engine.");
   out.sample(number(vitals.memory_budget));
   out.gauge("ouro_memory_bound_bytes", "Bound on the resident memory of the process.");
   out.sample(number(has.memory_bound));
@@ -104,19 +104,20 @@ void write_process(Exposition& out, const Vitals& vitals) {
   out.counter("ouro_log_lines_dropped", "Log lines lost because their reader stalled or exited.");
   out.sample(number(has.log_lines_dropped));
 
-  out.counter("process_cpu_seconds", "Time of processors that was used.");
+  out.counter("process_cpu_seconds", "CPU time used by the process.");
   out.sample(has.cpu_seconds);
-  out.gauge("process_resident_memory_bytes", "Memory that is held.");
+  out.gauge("process_resident_memory_bytes", "Resident memory size.");
   out.sample(number(has.resident));
-  out.gauge("process_virtual_memory_bytes", "Memory that is addressed.");
+  out.gauge("process_virtual_memory_bytes", "Virtual memory size.");
   out.sample(number(has.addressed));
-  out.gauge("process_open_fds", "Open files and connections.");
+  out.gauge("process_open_fds", "Open file descriptors.");
   out.sample(number(has.open_files));
-  out.gauge("process_max_fds", "How many of them there may be.");
+  out.gauge("process_max_fds", "Maximum number of open file descriptors.");
   out.sample(number(has.open_files_max));
-  out.gauge("process_threads", "Threads.");
+  out.gauge("process_threads", "Number of threads in the process.");
   out.sample(number(has.threads));
-  out.gauge("process_start_time_seconds", "When the process was started, since 1970.");
+  out.gauge("process_start_time_seconds",
+            "Start time of the process, in seconds since the Unix epoch.");
   out.sample(number(has.started) / 1e6);
 }
 

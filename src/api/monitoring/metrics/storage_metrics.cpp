@@ -15,26 +15,28 @@ struct Listed {
   std::uint64_t Stats::*value;
 };
 constexpr Listed gauges[] = {
-    {"ouro_storage_memtable_bytes", "Changes that are not in tables yet.", &Stats::memtable_bytes},
-    {"ouro_storage_table_bytes", "Of table files.", &Stats::table_bytes},
-    {"ouro_storage_table_files", "Table files.", &Stats::table_files},
+    {"ouro_storage_memtable_bytes", "Size of the memtables that are not yet flushed.",
+     &Stats::memtable_bytes},
+    {"ouro_storage_table_bytes", "Total size of table files.", &Stats::table_bytes},
+    {"ouro_storage_table_files", "Number of table files.", &Stats::table_files},
 };
 constexpr Listed counters[] = {
-    {"ouro_storage_commits", "Batches written.", &Stats::commits},
-    {"ouro_storage_commit_groups", "Groups of batches that were written at once.",
-     &Stats::commit_groups},
-    {"ouro_storage_log_syncs", "Times that the log was synced.", &Stats::log_syncs},
-    {"ouro_storage_log_bytes", "Written to the log.", &Stats::log_bytes},
-    {"ouro_storage_flushes", "Memtables that became tables.", &Stats::flushes},
-    {"ouro_storage_compactions", "Merges of tables.", &Stats::compactions},
-    {"ouro_storage_compaction_read_bytes", "Read by merges.", &Stats::compaction_bytes_read},
-    {"ouro_storage_compaction_written_bytes", "Written by merges.",
+    {"ouro_storage_commits", "Write batches committed.", &Stats::commits},
+    {"ouro_storage_commit_groups", "Group commits.", &Stats::commit_groups},
+    {"ouro_storage_log_syncs", "Syncs of the write-ahead log.", &Stats::log_syncs},
+    {"ouro_storage_log_bytes", "Bytes written to the write-ahead log.", &Stats::log_bytes},
+    {"ouro_storage_flushes", "Memtable flushes.", &Stats::flushes},
+    {"ouro_storage_compactions", "Compactions of table files.", &Stats::compactions},
+    {"ouro_storage_compaction_read_bytes", "Bytes read by compactions.",
+     &Stats::compaction_bytes_read},
+    {"ouro_storage_compaction_written_bytes", "Bytes written by compactions.",
      &Stats::compaction_bytes_written},
-    {"ouro_storage_cache_hits", "Blocks that were in the cache.", &Stats::cache_hits},
-    {"ouro_storage_cache_misses", "Blocks that were not.", &Stats::cache_misses},
-    {"ouro_storage_filter_skips", "Tables that a filter ruled out.", &Stats::filter_skips},
-    {"ouro_storage_scrubbed_bytes", "Read over again in search of damage.", &Stats::scrubbed_bytes},
-    {"ouro_storage_damages", "Damaged places that were found.", &Stats::scrub_damage},
+    {"ouro_storage_cache_hits", "Block cache hits.", &Stats::cache_hits},
+    {"ouro_storage_cache_misses", "Block cache misses.", &Stats::cache_misses},
+    {"ouro_storage_filter_skips", "Table lookups avoided by a filter.", &Stats::filter_skips},
+    {"ouro_storage_scrubbed_bytes", "Bytes checked for corruption by the scrubber.",
+     &Stats::scrubbed_bytes},
+    {"ouro_storage_damages", "Corrupt regions detected.", &Stats::scrub_damage},
 };
 
 }  // namespace
@@ -55,7 +57,7 @@ void write_storage(Exposition& out, const std::vector<Instruments::Database>& da
     samples(counter.value);
   }
   out.gauge("ouro_storage_pressure_ratio",
-            "How near the engine is to refusing writes; 1: it does.");
+            "Write pressure on the storage engine; writes are rejected at 1.");
   for (const Instruments::Database& database : databases)
     out.sample(database.db.pressure().permille / 1000.0, {{"db", database.name}});
 }

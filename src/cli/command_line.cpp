@@ -446,9 +446,9 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
   std::string text = std::string("error: ") + error.what();
   const std::vector<std::string> extra = command.remaining(true);
   if (!extra.empty())
-    text =
-        "error: " + path + " does not know " + extra.front() + did_you_mean(command, extra.front());
-  return Usage{wrong_usage, text + "\nhint: " + path + " -h shows what there is\n"};
+    text = "error: " + path + ": unknown argument " + extra.front() +
+           did_you_mean(command, extra.front());
+  return Usage{wrong_usage, text + "\nhint: " + path + " -h shows the usage\n"};
 }
 
 }  // namespace

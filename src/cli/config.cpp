@@ -200,11 +200,10 @@ std::string wrong_kind(const Setting& setting) {
 void read_setting(TableReader& reader, const Setting& setting, const toml::node& value,
                   bool lists_members, Config& config) {
   if (setting.alone && lists_members)
-    return reader.fail(
-        value.source(),
-        fmt::format("{} is for a file without [[node]] tables: a node that joins needs no list of "
-                    "members, and one of a list has this in its table",
-                    setting.name));
+    return reader.fail(value.source(),
+                       fmt::format("{} is for a file without [[node]] tables: to join a cluster, "
+                                   "remove the tables; otherwise set this in the node's own table",
+                                   setting.name));
   const std::optional<std::string> text = text_of(setting, value);
   if (!text)
     return reader.fail(value.source(), fmt::format("{} {}", setting.name, wrong_kind(setting)));

@@ -36,7 +36,7 @@ int run(const EngineCommand& command) { return run_engine_command(command); }
 int run(const OtherCommand& command) try {
   return command.run();
 } catch (const nlohmann::json::exception&) {
-  say_error("the node's answer was not understood: is it a newer Ouro, or another server?", "");
+  say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
   return failed;
 }
 

@@ -307,7 +307,7 @@ class Run {
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
     spdlog::info("msg=\"node is staged: it owns nothing until a plan is committed\" node={}", name);
-    print_now(name + " is a member that waits, staged, for data: ouro cluster plan");
+    print_now(name + " has joined and owns no data yet; run ouro cluster plan");
   }
 
   const ServeCommand& command_;

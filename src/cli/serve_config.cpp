@@ -14,7 +14,8 @@ Status apply_flags(const ServeCommand& command, Config& config) {
     if (setting.alone && config.founds())
       return Error{
           ErrorCode::invalid_argument,
-          flag_name(setting) + ": the file has a [[node]] table for this node, which says it"};
+          flag_name(setting) +
+              ": this setting is defined by the node's [[node]] table in the configuration file"};
     const Status applied = apply(config, setting, text, Origin::flag);
     if (!applied)
       return Error{applied.error().code, flag_name(setting) + ": " + applied.error().message};
@@ -31,8 +32,9 @@ Status settle_addresses(Config& config) {
   if (!config.bind) config.bind = "127.0.0.1";
   if (host.empty()) host = *config.bind;
   if (is_wildcard(host))
-    return Error{ErrorCode::invalid_argument,
-                 host + " is not an address that others can dial: name one with --advertise"};
+    return Error{
+        ErrorCode::invalid_argument,
+        host + " is not an address that other nodes can connect to: set one with --advertise"};
   return {};
 }
 
@@ -69,9 +71,9 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   if (!config->insecure && !cluster::is_loopback(*config->bind))
     return Error{ErrorCode::denied,
                  "refused to listen on " + *config->bind +
-                     ": nothing is authenticated or encrypted yet, so whoever reaches this address "
-                     "could read and change all data. Listen on 127.0.0.1, or add --insecure if "
-                     "only people you trust can reach it"};
+                     ": traffic is not authenticated or encrypted, so any client that reaches this "
+                     "address can read and change all data. Listen on 127.0.0.1, or add --insecure "
+                     "on a trusted network"};
   if (!settled) return settled.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
   if (config->bootstrap_expect > 1U && config->join.empty())

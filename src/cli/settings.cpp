@@ -355,8 +355,8 @@ std::string settings_json(const Config& config) {
 std::string sample_file() {
   const Config standard;
   std::string text =
-      "# Ouro node configuration. Flags override the environment, which overrides this file.\n# "
-      "All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
+      "# Ouro node configuration. Flags override the environment, which overrides this file.\n"
+      "# All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
   for (const Setting& setting : table)
     text += fmt::format("\n# {}\n#{}", setting.help, toml_line(setting, setting.show(standard)));
   return text;

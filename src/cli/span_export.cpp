@@ -26,7 +26,7 @@ Result<Collector> parse_collector(const std::string& text) {
   constexpr std::string_view scheme = "http://";
   const Error wrong{ErrorCode::invalid_argument,
                     "must be http://HOST[:PORT][/PATH], such as http://127.0.0.1:4318 (TLS is not "
-                    "supported: let a collector on this machine pass them on)"};
+                    "supported: forward through a local collector)"};
   Collector collector;
   if (text.empty()) return collector;
   if (!text.starts_with(scheme)) return wrong;

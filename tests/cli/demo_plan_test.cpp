@@ -53,7 +53,7 @@ TEST_CASE("a kept demo may listen elsewhere, but not have other nodes") {
   CHECK(settings.nodes[1].peer_port == 7171);
   DemoCommand larger;
   larger.nodes = 5;
-  CHECK(refused(larger, kept).find("keeps a cluster of 3 nodes") != std::string::npos);
+  CHECK(refused(larger, kept).find("contains a cluster of 3 nodes") != std::string::npos);
 }
 
 TEST_CASE("ports that overlap or do not exist are refused") {

@@ -104,21 +104,21 @@ TEST_CASE("an engine command without a directory, or with two, is a mistake") {
   for (const auto& [word, what] : words) {
     CAPTURE(word);
     CHECK(is_mistake({word}, "DIR is required"));
-    CHECK(is_mistake({word, "one", "two"}, "does not know two"));
+    CHECK(is_mistake({word, "one", "two"}, "unknown argument two"));
   }
 }
 
 TEST_CASE("the engine needs a word, and a wrong one is named") {
   CHECK(is_mistake({}, "engine -h"));
   CHECK(is_mistake({"verfy", "d"}, "did you mean \"verify\"?"));
-  CHECK(is_mistake({"compact", "d"}, "does not know compact"));
+  CHECK(is_mistake({"compact", "d"}, "unknown argument compact"));
 }
 
 TEST_CASE("what one engine command takes another does not") {
-  CHECK(is_mistake({"stats", "d", "--limit", "1"}, "does not know --limit"));
-  CHECK(is_mistake({"verify", "d", "--dry-run"}, "does not know --dry-run"));
-  CHECK(is_mistake({"dump", "d", "--salvage"}, "does not know --salvage"));
-  CHECK(is_mistake({"repair", "d", "--keys-only"}, "does not know --keys-only"));
+  CHECK(is_mistake({"stats", "d", "--limit", "1"}, "unknown argument --limit"));
+  CHECK(is_mistake({"verify", "d", "--dry-run"}, "unknown argument --dry-run"));
+  CHECK(is_mistake({"dump", "d", "--salvage"}, "unknown argument --salvage"));
+  CHECK(is_mistake({"repair", "d", "--keys-only"}, "unknown argument --keys-only"));
   CHECK(is_mistake({"repair", "d", "--dryrun"}, "did you mean \"--dry-run\"?"));
 }
 

@@ -192,7 +192,7 @@ class Words(ClusterTest):
         self.assertFalse(pathlib.Path(f"/proc/{before}").exists())
         again = run_ouro("demo", "kill", "n2", "--dir", directory)
         self.assertEqual(again.returncode, FAILED)
-        self.assertIn(b"does not run", again.stderr)
+        self.assertIn(b"is not running", again.stderr)
         started = run_ouro("demo", "start", "n2", "--dir", directory)
         self.assertEqual(started.returncode, 0, started.stderr)
         self.assertNotEqual(self.cluster.pid("n2"), before)
@@ -204,7 +204,7 @@ class Words(ClusterTest):
     def test_a_second_demo_in_the_same_directory_is_refused(self):
         second = run_ouro("demo", "--dir", self.cluster.directory)
         self.assertEqual(second.returncode, FAILED)
-        self.assertIn(b"runs in", second.stderr)
+        self.assertIn(b"is running in", second.stderr)
 
     def test_all_that_is_written_is_private(self):
         for path in [self.cluster.directory, *self.cluster.directory.rglob("*")]:

@@ -69,7 +69,7 @@ int fill(const BenchArguments& arguments, const client::LoadOptions& measured,
   say_error(result ? fmt::format("{} of {} keys could not be written",
                                  result->failed + result->lost, arguments.keys)
                    : result.error().message,
-            "see how the cluster is: ouro cluster status");
+            "check the cluster with ouro cluster status");
   return unavailable;
 }
 
@@ -141,7 +141,7 @@ std::string compared(const Json& now, const std::string& file) {
   std::ifstream in(file);
   const Json before = Json::parse(in, nullptr, false);
   if (!before.is_object() || !before.contains("ops_per_s"))
-    return file + " is no result of ouro bench --json\n";
+    return file + " is not a result of ouro bench --json\n";
   std::string text =
       fmt::format("\nto {}: {:.2f}x operations/s", file,
                   now.at("ops_per_s").get<double>() / before.at("ops_per_s").get<double>());
@@ -177,7 +177,7 @@ int bench(const BenchArguments& arguments) {
   };
   const auto result = client::run_load(options, sessions, next);
   if (!result) {
-    say_error(result.error().message, "see how the cluster is: ouro cluster status");
+    say_error(result.error().message, "check the cluster with ouro cluster status");
     return unavailable;
   }
   const Json document = json_of(arguments, *result);

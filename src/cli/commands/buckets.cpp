@@ -126,7 +126,7 @@ int set_bucket(const BucketArguments& arguments) {
   for (const std::string& typed : arguments.properties) {
     const auto property = parse_property(typed);
     if (!property) {
-      say_error("a property is NAME=VALUE, not \"" + typed + "\"", "ouro bucket set -h");
+      say_error("expected a property as NAME=VALUE, got \"" + typed + "\"", "ouro bucket set -h");
       return wrong_usage;
     }
     changes[property->first] = property->second;
@@ -160,8 +160,8 @@ int say_what_truncates(const BucketArguments& arguments, bool* has_keys = nullpt
     const std::size_t keys = page.value("items", Json::array()).size();
     const bool more = page.value("more", false);
     if (has_keys != nullptr) *has_keys = more || keys > 0;
-    return fmt::format("{}{} keys of {} would be deleted\n", more ? "more than " : "", keys,
-                       arguments.name);
+    return fmt::format("{}{} key{} of {} would be deleted\n", more ? "more than " : "", keys,
+                       keys == 1 ? "" : "s", arguments.name);
   });
 }
 
@@ -178,7 +178,7 @@ int say_what_drops(const BucketArguments& arguments) {
   const int counted = say_what_truncates(arguments, &has_keys);
   if (counted != done || has_keys) return counted;
   say_error(arguments.name + " has neither keys nor properties, so it cannot be dropped",
-            "ouro bucket list shows what there is");
+            "ouro bucket list shows the existing buckets");
   return not_found;
 }
 
@@ -186,8 +186,8 @@ int say_what_drops(const BucketArguments& arguments) {
 std::optional<int> held_back(const BucketArguments& arguments) {
   if (arguments.yes || arguments.reach.curl) return std::nullopt;
   if (!is_terminal(standard_input)) {
-    say_error("nothing was changed, for nobody can be asked",
-              "repeat with --yes to delete all keys of " + arguments.name);
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              "pass --yes to delete all keys of " + arguments.name);
     return wrong_usage;
   }
   if (agreed("Delete all keys of " + arguments.name + "?")) return std::nullopt;

@@ -50,22 +50,22 @@ Json stage_body(const ClusterCommand& command) {
 }
 
 std::string hint_for(const client::Answer& answer) {
-  if (answer.indeterminate) return "it may or may not have happened: see ouro cluster status";
-  if (answer.code == "stale") return "see what it takes now: ouro cluster plan";
-  if (answer.code == "busy") return "see what goes on: ouro cluster status";
-  if (answer.code == "no_leader") return "see who is there: ouro cluster status; then try again";
+  if (answer.indeterminate) return "the outcome is unknown: check ouro cluster status";
+  if (answer.code == "stale") return "review the current plan with ouro cluster plan";
+  if (answer.code == "busy") return "check the running change with ouro cluster status";
+  if (answer.code == "no_leader") return "check the nodes with ouro cluster status, then retry";
   return "";
 }
 
 int fail(const Result<client::Answer>& answer, bool writes) {
   const int code = exit_code_of(answer, writes);
   if (!answer)
-    say_error(
-        answer.error().message,
-        code == indeterminate ? "it may or may not have happened: see ouro cluster status" : "");
+    say_error(answer.error().message,
+              code == indeterminate ? "the outcome is unknown: check ouro cluster status" : "");
   else
-    say_error(answer->detail.empty() ? "the node answered without saying why" : answer->detail,
-              hint_for(*answer));
+    say_error(
+        answer->detail.empty() ? "the node returned an error without details" : answer->detail,
+        hint_for(*answer));
   return code;
 }
 
@@ -81,7 +81,7 @@ int print(const Result<std::string>& text) {
 
 Result<client::Answer> ask(client::Client& client, const ClusterRequest& request,
                            std::chrono::milliseconds time) {
-  const Waiting waiting("waits for " + request.target);
+  const Waiting waiting("waiting for " + request.target);
   if (!request.posts()) return client.fetch(request.target, time);
   return client.post(request.target, request.body, time);
 }
@@ -145,8 +145,8 @@ Result<std::string> text_of(const ClusterCommand& command, const std::string& bo
 std::optional<int> refused_to_commit(const ClusterCommand& command, client::Client& client) {
   if (command.yes) return std::nullopt;
   if (!is_terminal(standard_input)) {
-    say_error("nothing was changed, for nobody can be asked",
-              "repeat with --yes if this is what you want; ouro cluster plan shows the plan");
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              "pass --yes to confirm; ouro cluster plan shows the plan");
     return wrong_usage;
   }
   const Result<client::Answer> plan = client.post("/v1/cluster/plan", "{}", plan_timeout);
@@ -170,7 +170,8 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
   if (!text) return print(text);
   if (!command.json) say(*text);
   if (!command.yes && !is_terminal(standard_input)) {
-    say_error("nothing was changed, for nobody can be asked", "repeat with --yes");
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              "pass --yes to confirm");
     return wrong_usage;
   }
   if (!command.yes && !agreed("Do it?")) return failed;
@@ -184,14 +185,14 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
 std::string next_step(What what) {
   switch (what) {
     case What::lost:
-      return "take them out of the lists: ouro cluster leave or replace, then plan and commit";
+      return "to move their arcs, run ouro cluster leave or replace, then plan and commit";
     case What::unstage:
-      return "see what is still staged: ouro cluster status";
+      return "ouro cluster status lists the remaining staged changes";
     case What::commit:
     case What::abort:
       return "follow it: ouro cluster status -f";
     default:
-      return "nothing moves yet; see what it takes: ouro cluster plan";
+      return "no data moves yet; review the change with ouro cluster plan";
   }
 }
 

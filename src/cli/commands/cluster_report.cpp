@@ -18,7 +18,7 @@ using Rows = std::vector<std::vector<std::string>>;
 
 Error not_understood() {
   return Error{ErrorCode::corruption,
-               "the node's answer was not understood: is it a newer Ouro, or another server?"};
+               "cannot parse the response; the server may be a newer Ouro or another service"};
 }
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
@@ -203,9 +203,11 @@ std::string quorum_lines(const Json& quorums) {
 std::string binding_line(const Json& plan) {
   const std::string binding = plan.value("binding", "none");
   if (binding == "weights")
-    return "shares: who has a replica of every arc can have no more, whatever its weight\n";
+    return "shares: limited, because a node holds at most one replica of each arc, whatever its "
+           "weight\n";
   if (binding == "zones")
-    return "shares: replicas spread over zones, so zones decide more than weights do\n";
+    return "shares: limited by the spread of replicas over nodes and any zones, which takes "
+           "priority over weights\n";
   if (binding == "coarse")
     return "shares: coarse, as there are few arcs for so many nodes (see: ouro cluster double)\n";
   return "";

@@ -86,7 +86,7 @@ Result<client::Client> client_for(const Reach& reach) {
 }
 
 Result<client::Answer> ask(client::Client& client, const Reach& reach, const Request& request) {
-  const Waiting waiting("waits for " + request.method + " " + request.target);
+  const Waiting waiting("waiting for " + request.method + " " + request.target);
   return client.send(request.method, request.target, request.body, request.fields,
                      std::chrono::milliseconds(reach.timeout_ms));
 }
@@ -94,14 +94,15 @@ Result<client::Answer> ask(client::Client& client, const Reach& reach, const Req
 int tell_failure(const Result<client::Answer>& answer, bool writes) {
   const int code = exit_code_of(answer, writes);
   std::string hint;
-  if (code == indeterminate) hint = "it may or may not have happened: look before you repeat it";
+  if (code == indeterminate)
+    hint = "the outcome is unknown: check the current state before retrying";
   if (!answer)
     say_error(answer.error().message, hint);
   else
-    say_error(fmt::format(
-                  "{} ({} {})",
-                  answer->detail.empty() ? "the node answered without saying why" : answer->detail,
-                  answer->status, answer->code),
+    say_error(fmt::format("{} ({} {})",
+                          answer->detail.empty() ? "the node returned an error without details"
+                                                 : answer->detail,
+                          answer->status, answer->code),
               hint.empty() && answer->retryable ? "try again in a moment" : hint);
   return code;
 }
@@ -123,8 +124,8 @@ int ask_and_print(const Reach& reach, const Request& request, const Render& rend
   try {
     fmt::print("{}", render(answer->body.empty() ? Json() : Json::parse(answer->body)));
   } catch (const Json::exception&) {
-    say_error("the node's answer was not understood: is it a newer Ouro, or another server?",
-              "--json shows it as it is");
+    say_error("cannot parse the response; the server may be a newer Ouro or another service",
+              "pass --json to print the raw response");
     return failed;
   }
   return done;

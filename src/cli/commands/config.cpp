@@ -21,7 +21,7 @@ struct ConfigArguments {
 int show(const ConfigArguments& arguments) {
   const Result<Config> config = read_config(arguments.serve);
   if (!config) {
-    say_error(config.error().message, "ouro config sample shows what there is");
+    say_error(config.error().message, "ouro config sample lists the valid settings");
     return failed;
   }
   if (arguments.json) {
@@ -46,7 +46,7 @@ int check_file(ConfigArguments arguments) {
   arguments.serve.config = arguments.file;
   const Result<Config> config = read_config(arguments.serve);
   if (!config) {
-    say_error(config.error().message, "ouro config sample shows what there is");
+    say_error(config.error().message, "ouro config sample lists the valid settings");
     return failed;
   }
   say(arguments.file + " is fine");

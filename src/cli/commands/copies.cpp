@@ -79,7 +79,7 @@ class Exporter {
       : arguments_(arguments),
         file_(file),
         batch_(arguments.reach, client),
-        progress_("exports keys of " + arguments.bucket, 0) {}
+        progress_("exporting keys of " + arguments.bucket, 0) {}
 
   bool add(const Json& item) {
     Json operation{{"op", "get"}, {"bucket", arguments_.bucket}};
@@ -137,7 +137,7 @@ class Exporter {
     const bool several = status == 300;
     if (status != 200 && !several) {
       say_error("a key could not be read: " + result.value("detail", result.value("code", "?")),
-                "what is there is not whole: export it again");
+                "the export is incomplete: run it again");
       batch_.code = unavailable;
       return false;
     }
@@ -171,9 +171,10 @@ int export_bucket(const CopyArguments& arguments) {
   if (!written) say_error("cannot write to " + arguments.file, "is the disk full?");
   if (!written) code = failed;
   if (exporter.contested > 0)
-    say(fmt::format("{} keys have concurrent values; the newest of each was written",
+    say(fmt::format("keys with concurrent values: {}; only the newest value of each was exported",
                     exporter.contested));
-  if (code == done) say(fmt::format("exported {} keys", exporter.written));
+  if (code == done)
+    say(fmt::format("exported {} key{}", exporter.written, exporter.written == 1 ? "" : "s"));
   return code;
 }
 
@@ -200,8 +201,8 @@ bool store(Batch& batch, const CopyArguments& arguments, Imported& count) {
       else if (tries < tries_max && result.value("retryable", false))
         batch.add(batch.sent().at(i), 0);
       else if (count.refused++ == 0)
-        say_error("a key was refused: " + result.value("detail", result.value("code", "no reason")),
-                  "");
+        say_error(
+            "a key was rejected: " + result.value("detail", result.value("code", "no reason")), "");
     }
   }
   return true;
@@ -219,15 +220,16 @@ int import_keys(const CopyArguments& arguments) {
   }
   Batch batch(arguments.reach, *client);
   Imported count;
-  Progress progress("imports keys", 0);
+  Progress progress("importing keys", 0);
   std::uint64_t number = 0;
   for (std::string line; std::getline(in, line);) {
     ++number;
     if (line.empty()) continue;
     const ImportedLine read = imported_line(line, arguments.bucket, std::time(nullptr));
     if (read.kind == ImportedLine::Kind::none) {
-      say_error(fmt::format("line {} is no exported key", number),
-                "a line is {\"bucket\":..,\"key\":..,\"value\":..}; nothing after it was read");
+      say_error(fmt::format("line {}: not a valid export record", number),
+                "expected {\"bucket\":..,\"key\":..,\"value\":..}; \"bucket\" is optional with "
+                "--bucket. Later lines were not read");
       store(batch, arguments, count);
       return failed;
     }
@@ -240,9 +242,9 @@ int import_keys(const CopyArguments& arguments) {
     progress.set(count.stored);
   }
   if (!store(batch, arguments, count)) return batch.code;
-  std::string told =
-      fmt::format("{} {} keys", arguments.dry_run ? "would import" : "imported", count.stored);
-  if (count.expired > 0) told += fmt::format(", the time of {} is over", count.expired);
+  std::string told = fmt::format("{} {} key{}", arguments.dry_run ? "would import" : "imported",
+                                 count.stored, count.stored == 1 ? "" : "s");
+  if (count.expired > 0) told += fmt::format(", {} skipped as expired", count.expired);
   if (count.refused > 0) told += fmt::format(", {} were refused", count.refused);
   say(told);
   return count.refused == 0 ? done : failed;

@@ -40,7 +40,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
   if (!answer || !answer->ok()) {
     findings.push_back({Grade::problem,
                         "no node answers: " + (answer ? answer->detail : answer.error().message),
-                        "start one, or name another with --node"});
+                        "start a node, or pass --node to connect to another"});
     return;
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
@@ -92,7 +92,7 @@ void look_at_disk(const std::string& directory, Findings& findings) {
     findings.push_back({Grade::fine, what});
   else
     findings.push_back(
-        {Grade::warning, what, "writes wait for it: use a faster disk for --data-dir"});
+        {Grade::warning, what, "slow syncs delay writes: use a faster disk for --data-dir"});
 }
 
 int doctor(const DoctorArguments& arguments) {
@@ -133,7 +133,8 @@ int bundle(const DoctorArguments& arguments) {
   }
   end_tar(archive);
   if (answered == 0) {
-    say_error("no node answers, so there is nothing to put together", "--node names another one");
+    say_error("cannot collect diagnostics: no node responded",
+              "pass --node to connect to another node");
     return unavailable;
   }
   net::PosixFileSystem files;

@@ -79,7 +79,8 @@ int edit(const EditArguments& arguments) {
   const std::string before = absent ? std::string() : found->body;
   std::optional<std::string> after = edited(before);
   if (!after) {
-    say_error("the editor failed, so nothing was stored", "EDITOR names another one");
+    say_error("the editor failed, so nothing was stored",
+              "set VISUAL or EDITOR to use another editor");
     return failed;
   }
   if (*after == before) {
@@ -131,7 +132,7 @@ int resolve(const EditArguments& arguments) {
                    values.at(0).value("content_type", ""));
   }
   if (choice < 1 || choice > static_cast<int>(values.size())) {
-    say_error("nothing was changed", fmt::format("--take names one of 1 to {}", values.size()));
+    say_error("nothing was changed", fmt::format("--take must be between 1 and {}", values.size()));
     return conflict;
   }
   const Json& chosen = values[static_cast<std::size_t>(choice) - 1];

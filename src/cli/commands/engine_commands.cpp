@@ -69,7 +69,7 @@ int run_verify(FileSystem& files, const EngineCommand& command) {
   if (survey->damage.empty()) return done;
   say_error(command.directory + " is damaged",
             command_line("repair", command.directory) +
-                " --dry-run shows what can be kept; a replica may have it all");
+                " --dry-run shows what can be recovered; other replicas may hold a complete copy");
   return failed;
 }
 
@@ -92,7 +92,7 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
   std::string hint;
   if (error.code == ErrorCode::corruption && command.what != EngineCommand::What::repair &&
       command.what != EngineCommand::What::verify)
-    hint = command_line("verify", directory) + " tells of all damage";
+    hint = command_line("verify", directory) + " reports all corruption";
   say_error(error.message, hint);
   switch (error.code) {
     case ErrorCode::not_found:

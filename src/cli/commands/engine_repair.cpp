@@ -48,8 +48,8 @@ int run_repair(FileSystem& files, const EngineCommand& command) {
   if ((is_last || !command.json) && !show(command, *plan)) return failed;
   if (is_last) return done;
   if (!command.yes && !is_terminal(standard_input)) {
-    say_error("nothing was changed, for nobody can be asked",
-              "repeat with --yes if this is what you want; --dry-run only shows the plan");
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              "pass --yes to confirm, or --dry-run to show the plan");
     return wrong_usage;
   }
   if (!command.yes && !agreed("Repair it?")) {

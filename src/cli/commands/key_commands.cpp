@@ -68,11 +68,12 @@ void tell_problem(const client::Answer& answer, const KeyCommand& command) {
   if (answer.status == 404 && command.what != KeyCommand::What::put) {
     say_error(name + " does not exist", "");
   } else if (answer.status == 300) {
-    say_error(name + " has several concurrent values",
-              "--siblings writes them as JSON; put the merged value with its context");
+    say_error(
+        name + " has several concurrent values",
+        "pass --siblings to print them as JSON, then put the merged value with their context");
   } else {
     const std::string what =
-        answer.detail.empty() ? "the node answered without saying why" : answer.detail;
+        answer.detail.empty() ? "the node returned an error without details" : answer.detail;
     say_error(fmt::format("{} ({} {}) for {}", what, answer.status, answer.code, name),
               next_step(answer, command));
   }

@@ -79,8 +79,7 @@ int show_log(const LogArguments& arguments) {
     if (!answer || !answer->ok()) return tell_failure(answer, false);
     const Json document = Json::parse(answer->body, nullptr, false);
     if (!document.is_object() || !document.contains("nodes"))
-      return tell_failure(Error{ErrorCode::corruption, "the node's answer was not understood"},
-                          false);
+      return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
     fmt::print("{}", lines.next(document));
   }
 }

@@ -93,8 +93,8 @@ void advise(const RecoverCommand& command) {
 std::optional<int> refused(const RecoverCommand& command, const std::string& question) {
   if (command.yes) return std::nullopt;
   if (!is_terminal(standard_input)) {
-    say_error("nothing was changed, for nobody can be asked",
-              "repeat with --yes if this is what you want");
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              "pass --yes to confirm");
     return wrong_usage;
   }
   if (agreed(question)) return std::nullopt;

@@ -28,7 +28,7 @@ constexpr std::chrono::milliseconds planning = std::chrono::seconds(62);
 
 Error not_understood() {
   return Error{ErrorCode::corruption,
-               "the node's answer was not understood: is it a newer Ouro, or another server?"};
+               "cannot parse the response; the server may be a newer Ouro or another service"};
 }
 
 char letter_of(std::size_t index) { return index < letters.size() ? letters[index] : '+'; }

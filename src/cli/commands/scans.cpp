@@ -69,17 +69,19 @@ int for_each_key(const ScanArguments& scan, bool values,
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met")
-        say("hint: --partial lists what there is; keys may be missing");
+        say("hint: --partial returns the available keys; some may be missing");
       return code;
     }
     const Json page = Json::parse(answer->body, nullptr, false);
     if (!page.is_object() || !page.contains("items")) {
-      say_error("the node's answer was not understood: is it a newer Ouro, or another server?", "");
+      say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
     }
     if (page.value("partial", false) && !warned) {
-      say_error("too few nodes answer for some keys: they may be missing, and deleted ones be here",
-                "");
+      say_error(
+          "partial result: too few replicas responded, so keys may be missing and deleted keys may "
+          "appear",
+          "");
       warned = true;
     }
     for (const Json& item : page.at("items")) {

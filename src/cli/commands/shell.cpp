@@ -42,7 +42,7 @@ int call(const ApiArguments& arguments) {
   for (const std::string& field : arguments.fields) {
     const std::size_t colon = field.find(':');
     if (colon == field.npos) {
-      say_error("a header field is \"Name: value\", not \"" + field + "\"", "");
+      say_error("expected a header as \"Name: value\", got \"" + field + "\"", "");
       return wrong_usage;
     }
     const std::size_t value = field.find_first_not_of(' ', colon + 1);
@@ -155,7 +155,7 @@ int show_manual(const CommandDoc& root, const ManualArguments& arguments) {
     return wanted == each.file.substr(0, each.file.rfind('.')) || wanted == word_of(each.file);
   });
   if (page == pages.end()) {
-    say_error("there is no page about " + wanted, "ouro man lists them");
+    say_error("no manual page for " + wanted, "ouro man lists them");
     return wrong_usage;
   }
   fmt::print("{}", page->text);
@@ -167,7 +167,7 @@ int show_help(const CommandDoc& root, const std::vector<std::string>& words) {
     fmt::print("{}", help_text(*command));
     return done;
   }
-  say_error("there is no such command", "ouro help lists them");
+  say_error("unknown command", "ouro help lists them");
   return wrong_usage;
 }
 

@@ -50,8 +50,7 @@ int top(const TopArguments& arguments) {
     }
     const Json overview = Json::parse(answer->body, nullptr, false);
     if (!overview.is_object() || !overview.contains("nodes"))
-      return tell_failure(Error{ErrorCode::corruption, "the node's answer was not understood"},
-                          false);
+      return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
     fmt::print("{}{}{}", redraws ? "\x1b[H\x1b[2J" : "", screen_of(overview), redraws ? "" : "\n");
     std::fflush(stdout);
   }

@@ -63,10 +63,9 @@ int watch(const WatchArguments& arguments) {
     if (quiet) continue;
     const Json changes = Json::parse(answer->body, nullptr, false);
     if (!changes.is_object())
-      return tell_failure(Error{ErrorCode::corruption, "the node's answer was not understood"},
-                          false);
+      return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
     if (changes.value("resync", false))
-      say("some changes can be told no more: list the bucket (ouro scan) to see what is there");
+      say("some changes are no longer available: resynchronize with ouro scan");
     for (const Json& event : changes.value("events", Json::array())) print(event, arguments);
     std::fflush(stdout);
     cursor = changes.value("cursor", cursor);

@@ -96,8 +96,8 @@ Status supervise(const DemoCommand& command) {
   if (const Status made = files.create_directory(command.dir); !made) return made;
   const Result<std::unique_ptr<FileLock>> lock = files.lock(lock_file(command.dir));
   if (!lock)
-    return Error{ErrorCode::denied,
-                 "a demo runs in " + command.dir + " already: end it, or choose another --dir"};
+    return Error{ErrorCode::denied, "a demo is running in " + command.dir +
+                                        " already: stop it, or choose another --dir"};
   Result<cluster::Settings> settings = settle_cluster(files, command);
   if (!settings) return settings.error();
 

@@ -33,7 +33,7 @@ bool runs(Pid pid, const std::string& word, const std::string& argument) {
 
 Result<DemoState> read_state(FileSystem& files, const std::string& dir) {
   const Error none{ErrorCode::not_found,
-                   "no demo runs in " + dir + ": start one with ouro demo --dir " + dir};
+                   "no demo is running in " + dir + ": start one with ouro demo --dir " + dir};
   if (!files.exists(state_file(dir))) return none;
   const Result<std::string> text = files.read_file(state_file(dir));
   if (!text) return text.error();
@@ -62,7 +62,7 @@ bool wait_for(FileSystem& files, const std::string& dir, std::chrono::millisecon
 
 Status kill_member(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
   if (member.pid == 0 || !runs(member.pid, "serve", node_config_file(dir, member.name)))
-    return invalid(member.name + " does not run: start it with " + invoked_as() + " demo start " +
+    return invalid(member.name + " is not running: start it with " + invoked_as() + " demo start " +
                    member.name);
   if (!kill_now(member.pid))
     return Error{ErrorCode::denied, fmt::format("pid {} cannot be killed", member.pid)};
@@ -78,7 +78,7 @@ Status kill_member(FileSystem& files, const std::string& dir, const DemoState::M
 Status start_member(FileSystem& files, const std::string& dir, const DemoState& state,
                     const DemoState::Member& member) {
   if (member.pid != 0)
-    return invalid(fmt::format("{} runs already (pid {})", member.name, member.pid));
+    return invalid(fmt::format("{} is already running (pid {})", member.name, member.pid));
   const std::string request = requests_dir(dir) + "/" + member.name;
   const auto made = files.create(request);
   if (!made) return made.error();
@@ -90,7 +90,7 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
     return pid != 0 && is_ready(member) && are_connected(now);
   });
   if (!served)
-    return Error{ErrorCode::timeout, fmt::format("{} does not serve: see {}", member.name,
+    return Error{ErrorCode::timeout, fmt::format("{} did not become ready: see {}", member.name,
                                                  node_log_file(dir, member.name))};
   fmt::print("started {} (pid {})\n", member.name, pid);
   return {};

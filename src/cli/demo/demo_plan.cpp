@@ -38,10 +38,9 @@ Status set_ports(cluster::Settings& settings, std::uint16_t http, std::uint16_t 
   if (http + count > 65536 || peer + count > 65536)
     return invalid(fmt::format("{} nodes need ports up to 65535: choose lower ones", count));
   if (http < peer + count && peer < http + count)
-    return invalid(
-        fmt::format("the ports of clients and of nodes overlap: keep --http-port and "
-                    "--peer-port {} apart",
-                    count));
+    return invalid(fmt::format(
+        "the HTTP and peer port ranges overlap: set --http-port and --peer-port at least {} apart",
+        count));
   for (unsigned i = 0; i < count; ++i) {
     settings.nodes[i].http_port = static_cast<std::uint16_t>(http + i);
     settings.nodes[i].peer_port = static_cast<std::uint16_t>(peer + i);
@@ -83,8 +82,7 @@ Result<cluster::Settings> plan_demo(const DemoCommand& command,
     settings = *std::move(read);
     if (command.nodes && *command.nodes != settings.nodes.size())
       return invalid(
-          fmt::format("{} keeps a cluster of {} nodes: omit --nodes, or choose another "
-                      "--dir",
+          fmt::format("{} contains a cluster of {} nodes: omit --nodes, or choose another --dir",
                       command.dir, settings.nodes.size()));
     if (!command.http_port && !command.peer_port) return settings;
   } else {
@@ -132,7 +130,7 @@ Result<DemoState> decode_state(const std::string& text) try {
   return state;
 } catch (const Json::exception&) {
   return Error{ErrorCode::corruption,
-               "the demo's state file is damaged: end the demo, start again"};
+               "the demo's state file is corrupt: stop the demo and start it again"};
 }
 
 std::string member_json(const DemoState::Member& member) { return to_json(member).dump() + "\n"; }

@@ -120,10 +120,10 @@ Status Supervisor::wait_until_ready() {
     }
     if (all && are_connected(state_)) return {};
     if (signals_.wait(look_interval) == Signal::stop)
-      return Error{ErrorCode::closed, "ended before all nodes served"};
+      return Error{ErrorCode::closed, "stopped before all nodes were ready"};
   }
   return Error{ErrorCode::timeout,
-               fmt::format("the nodes did not serve within {} s: see the logs in {}",
+               fmt::format("the nodes were not ready within {} s: see the logs in {}",
                            start_max.count(), dir_)};
 }
 

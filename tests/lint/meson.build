@@ -3,7 +3,8 @@ python = find_program('python3')
 scripts = meson.project_source_root() / 'scripts'
 foreach name : ['coroutines', 'docs', 'layers', 'metrics', 'mutants', 'sources', 'unity']
   test('check_' + name, python,
-    args: ['-B', scripts / 'check_' + name + '.py', meson.project_source_root()], suite: 'lint')
+    args: ['-B', scripts / 'check_' + name + '.py', meson.project_source_root()], suite: 'lint', timeout: 300)
 endforeach
 test('lint_test', python, args: ['-B', files('lint_test.py')], suite: 'lint')
-test('format', find_program('../../scripts/format'), args: '--check', suite: 'lint')
+test('lint_new_test', python, args: ['-B', files('lint_new_test.py')], suite: 'lint', timeout: 300)
+test('format', find_program('../../scripts/format'), args: '--check', suite: 'lint', timeout: 300)

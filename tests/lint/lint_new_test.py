@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+"""Plants a fault per language and checks that scripts/lint_new.py reports it in new files only."""
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+INTEGER_DIVISION = "inline double half(int n) { return 1.0 * (n / 2); }\n"
+FAULTS = {
+    "a.cpp": (INTEGER_DIVISION, "bugprone-integer-division"),
+    "a.hpp": (INTEGER_DIVISION, "bugprone-integer-division"),
+    "tests/unused.py": ("import os\n", "F401"),
+    "untyped.py": ("def f(x):\n    return x\n", "no-untyped-def"),
+    "run": ("#!/bin/sh\nrm $1\n", "SC2086"),
+    "a.ts": ("export const a: any = 1;\n", "no-explicit-any"),
+}
+
+
+class LintNew(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["git", "init", "-q", self.root], check=True)
+        shutil.copy(ROOT / ".clang-tidy", self.root)
+        self.write(".gitignore", "/build/\n")
+        self.write("build/compile_commands.json", json.dumps([]))
+        self.write("scripts/released_files.txt", "")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def lint(self):
+        return subprocess.run([sys.executable, "-B", ROOT / "scripts/lint_new.py", "--root", self.root,
+                               "--cache", self.root / "build/cache"], capture_output=True, text=True, check=False)
+
+    def test_faults_are_reported_unless_the_file_was_released(self):
+        for name, (text, _) in FAULTS.items():
+            self.write(name, text)
+        done = self.lint()
+        self.assertEqual(done.returncode, 1, done.stderr)
+        for name, (_, finding) in FAULTS.items():
+            self.assertIn(name, done.stdout)
+            self.assertIn(finding, done.stdout)
+        self.write("scripts/released_files.txt", "\n".join(FAULTS))
+        self.assertEqual(self.lint().returncode, 0)
+
+    def test_only_content_that_passed_is_cached(self):
+        self.write("a.cpp", "int one() { return 1; }\n")
+        self.assertIn("1 of 1 files", self.lint().stdout)
+        self.assertIn("0 of 1 files", self.lint().stdout)
+        self.write("a.cpp", INTEGER_DIVISION)
+        for _ in range(2):
+            self.assertEqual(self.lint().returncode, 1)
+
+
+if __name__ == "__main__":
+    unittest.main()

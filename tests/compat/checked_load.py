@@ -119,7 +119,8 @@ class Client(threading.Thread):
 
     def note(self, node, number, operation, result):
         """Adds a result to the key's history, and returns whether the operation succeeded."""
-        name, kind, status = (operation["bucket"], operation["key"]), operation["op"], result["status"]
+        name, kind = (operation["bucket"], operation["key"]), operation["op"]
+        status = result["status"]
         history = self.histories[name]
         succeeded = status <= 300 or (status == 404 and kind != "put")
         if not succeeded:

@@ -91,8 +91,8 @@ class Cluster(unittest.TestCase):
         shift = cls.nodes[0].port - EXPECTED["first_port"]
         for node in cls.nodes:
             cls.addClassCleanup(node.kill)
-            node.config.write_text(re.sub(r"(?<=_port = )\d+", lambda port: str(int(port[0]) + shift),
-                                          node.config.read_text()))
+            node.config.write_text(re.sub(
+                r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), node.config.read_text()))
         # While n3 is down its hints stay pending, and the cluster cannot close earlier boots, after
         # which a watch cursor of this age is rightly too old.
         servers.start(cls.nodes[:2], CURRENT)

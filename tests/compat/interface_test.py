@@ -26,8 +26,8 @@ class Interface(unittest.TestCase):
             return RELEASED[stage] <= facts or time.monotonic() > deadline
 
         current = interface.collect(servers.CURRENT, servers.ROOT, is_complete)
-        removed = interface.removed(RELEASED, current)
-        self.assertFalse(removed, "removed since 0.1.0:\n" + "\n".join(removed))
+        if removed := interface.removed(RELEASED, current):
+            self.fail("removed since 0.1.0:\n" + "\n".join(removed))
 
 
 class Comparison(unittest.TestCase):

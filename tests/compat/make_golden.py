@@ -4,7 +4,7 @@
 usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 The nodes run with their clocks set to 2025-01-01, which needs a C compiler. Short TTLs, hints and
-cursors are then already old wherever golden_test.py runs, so its result does not depend on the date.
+cursors are then already old wherever golden_test.py runs, so the date does not affect its result.
 """
 import base64
 import json
@@ -231,8 +231,7 @@ def write_cluster(binary, nodes, output):
     before = writer.record()
 
     down.stop()
-    servers.wait_until(lambda: not first.call("GET", "/v1/cluster")["members"][2]["reachable"],
-                       f"{down.name} is unreachable")
+    servers.wait_until_unreachable(down, first)
     writer.values.clear()
     expected["only_in_hints"] = write_hints(writer, down)
     keys = {(record["bucket"], record["key"]): record for record in before + writer.record()}

@@ -185,8 +185,9 @@ class Observer:
         node.put("once", b"v", bucket="b", query="?w=3", Idempotency_Key="first")
         for bucket, key in (("b", "siblings"), ("guarded", "k")):
             context = {"Ouro-Context": node.get(key, bucket).headers["ouro-context"]}
-            node.ask("PUT", f"/v1/kv/{bucket}/{key}?w=3", "first", context)
-            self.error("one sibling too many", "PUT", f"/v1/kv/{bucket}/{key}?w=3", "second", context)
+            target = f"/v1/kv/{bucket}/{key}?w=3"
+            node.ask("PUT", target, "first", context)
+            self.error("one sibling too many", "PUT", target, "second", context)
 
     def healthy(self):
         self.facts |= openapi_facts(self.node.call("GET", "/openapi.json"))
@@ -243,8 +244,7 @@ class Observer:
     def node_down(self):
         self.nodes[2].kill()
         servers.wait_until_connected(self.nodes[:2])
-        servers.wait_until(lambda: not self.node.call("GET", "/v1/cluster")["members"][2]["reachable"],
-                           "n3 is unreachable")
+        servers.wait_until_unreachable(self.nodes[2], self.node)
         self.error("read without a quorum", "GET", "/v1/kv/b/k?consistency=all")
         self.error("pause with a node down", "POST", "/v1/anti-entropy/pause", "{}")
         self.error("sync of a node that is down", "POST", "/v1/hints/sync",
@@ -256,7 +256,8 @@ class Observer:
         """The change cannot finish, because it waits for the node that is down."""
         self.request("POST", "/v1/cluster/stage", {"action": "leave", "node": "n3"})
         self.request("GET", "/v1/cluster")
-        self.error("commit of another plan", "POST", "/v1/cluster/commit", json.dumps({"plan": "1" * 16}))
+        self.error("commit of another plan", "POST", "/v1/cluster/commit",
+                   json.dumps({"plan": "1" * 16}))
         self.command(f"cluster commit --yes --plan {'1' * 16}")
         servers.wait_until(lambda: self.request("POST", "/v1/cluster/commit", {
             "plan": self.request("POST", "/v1/cluster/plan")["hash"]}), "the plan is committed")
@@ -267,7 +268,8 @@ class Observer:
         self.command("get b k")
         with socket.create_server((servers.HOST, 0)) as silent:
             address = f"{servers.HOST}:{silent.getsockname()[1]}"
-            lost = servers.run(self.binary, "put", "b", "k", "v", "--timeout", 100, "--node", address)
+            lost = servers.run(self.binary, "put", "b", "k", "v", "--timeout", 100,
+                               "--node", address)
             self.facts.add(f"exit {lost.returncode} for a write without a response")
         for line in ("version", "config show", "engine stats n1/data", "engine verify n1/data",
                      "engine dump n1/meta --limit 1", "engine repair n1/data --dry-run",

@@ -83,7 +83,7 @@ void write_and_read(engine::Db& db) {
   engine::Batch first;
   first.put(0, "a", "1");
   first.put(0, "b", "2");
-  expect(first.count() == 2 && !first.empty() && first.size() > 0, "engine::Batch");
+  expect(first.count() == 2 && !first.empty() && first.size() >= 4, "engine::Batch");
   const engine::Sequence sequence = value_of(db.commit_sync(first, engine::Durability::disk));
   const std::shared_ptr<const engine::Snapshot> snapshot = db.snapshot();
   expect(snapshot->sequence() == sequence, "engine::Db::snapshot");

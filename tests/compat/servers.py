@@ -50,7 +50,7 @@ def environment_with(variables):
 
 
 class Server(cluster.Node):
-    """One node with its configuration in ROOT/NAME.toml, data in ROOT/NAME and log in ROOT/NAME.log."""
+    """One node. Its configuration, data and log are NAME.toml, NAME and NAME.log in `root`."""
 
     def __init__(self, root, name, port):
         super().__init__(name, HOST, port)
@@ -165,6 +165,12 @@ def wait_until_connected(servers):
             for state in states)
 
     wait_until(connected, lambda: "the nodes reach each other\n" + servers[0].log_tail())
+
+
+def wait_until_unreachable(server, seen_from):
+    wait_until(lambda: any(member["name"] == server.name and not member["reachable"]
+                           for member in seen_from.call("GET", "/v1/cluster")["members"]),
+               f"{server.name} is unreachable")
 
 
 def synchronize(server):

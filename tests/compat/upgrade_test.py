@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import servers
-from checked_load import CheckedLoad
+from checked_load import STRICT, CheckedLoad, value_of
 from servers import CURRENT, NEW_LEVEL, OLD_LEVEL
 
 FAILED = 1
@@ -98,7 +98,8 @@ class Upgrade(unittest.TestCase):
             if attempts[-1].returncode == 0:
                 plan = json.loads(attempts[-1].stdout)
                 self.assertGreater(plan["replicas"], 0)
-                attempts.append(through.command("cluster", "commit", "--yes", "--plan", plan["hash"]))
+                attempts.append(
+                    through.command("cluster", "commit", "--yes", "--plan", plan["hash"]))
             return attempts[-1].returncode == 0
 
         servers.wait_until(committed, lambda: f"the plan is committed: {attempts[-1]}")
@@ -108,7 +109,8 @@ class Upgrade(unittest.TestCase):
             states = [each.call("GET", "/v1/cluster") for each in self.nodes]
             return all(state["change"] is None and not state["staged"] for state in states)
 
-        servers.wait_until(joined, lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
+        servers.wait_until(joined,
+                           lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
         self.assertIn(node.name, node.call("GET", "/v1/ring")["owners"])
         self.settle(node)
 
@@ -141,6 +143,21 @@ class Upgrade(unittest.TestCase):
 
     def assert_nothing_is_lost(self):
         self.assertGreater(self.load.verify(), 200)
+
+    def test_the_load_notices_a_lost_write_and_an_undone_delete(self):
+        self.load.stop()
+        node = self.nodes[0]
+        certain = {name: history for name, history in self.load.clients[0].histories.items()
+                   if name[0] == STRICT and history.acknowledged and not history.uncertain_puts
+                   and not history.last_uncertain_delete}
+        _, lost = next(name for name, history in certain.items() if history.exists)
+        _, deleted = next(name for name, history in certain.items() if not history.exists)
+        self.assertEqual(node.delete(lost, STRICT, "?w=3").status, 204)
+        self.assertEqual(node.put(deleted, value_of(0), bucket=STRICT).status, 201)
+        with self.assertRaises(AssertionError) as raised:
+            self.load.verify()
+        self.assertRegex(str(raised.exception), f"'{lost}'.* an acknowledged write is missing")
+        self.assertRegex(str(raised.exception), f"'{deleted}'.* deleted value is back")
 
     def test_a_rolling_upgrade_with_hints_and_transfers_loses_nothing(self):
         n1, n2, n3 = self.nodes

@@ -16,11 +16,9 @@ constexpr std::uint64_t reserve_floor_divisor = 4;
 
 }  // namespace
 
-// Room for one flush and for rewriting one table file.
+// Room for one flush and for rewriting any one table file. Merged runs of level 0 may be large.
 std::uint64_t DbImpl::reserve_bytes() const {
-  const std::uint64_t file =
-      managed_.load() ? std::min<std::uint64_t>(largest_file_.load(), options_.table_file_bytes)
-                      : 0;
+  const std::uint64_t file = managed_.load() ? largest_file_.load() : 0;
   return options_.memtable_bytes + std::max<std::uint64_t>(options_.memtable_bytes, file);
 }
 
@@ -127,10 +125,7 @@ Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& op
 Result<std::uint64_t> DbImpl::rewrite_without_garbage(std::uint64_t number) {
   std::unique_lock lock(compaction_mutex_);
   const CompactionHold hold(*this);
-  // Another holder may start a compaction while this one waits for the last.
-  while (compaction_)
-    if (Status ended = end_compaction(lock); !ended) return ended.error();
-  if (failed()) return closed();
+  if (Status ended = end_compaction(lock); !ended) return ended.error();
   const auto version = state()->version;
   const TableFile file = version->find(number);
   if (!file) return std::uint64_t{0};

@@ -20,5 +20,13 @@ node = declare_dependency(
     'upkeep/space_reclaimer.cpp',
     'upkeep/startup_repair.cpp',
     'upkeep/storage_supervisor.cpp',
+    'bootstrap/bootstrapper.cpp',
+    'bootstrap/founding_record.cpp',
+    'bootstrap/founding_rules.cpp',
+    'bootstrap/founding_voter.cpp',
+    'bootstrap/identity_monitor.cpp',
+    'bootstrap/identity_rules.cpp',
+    'bootstrap/probe.cpp',
+    'bootstrap/prober.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

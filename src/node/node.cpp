@@ -8,11 +8,12 @@
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
-#include "kv/flow/write_throttle.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "kv/repair/node_repair.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/join.hpp"
@@ -20,6 +21,7 @@
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
+#include "node/self_check.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
@@ -40,35 +42,6 @@ using namespace std::chrono_literals;
 constexpr Duration poll_again = 5ms;
 constexpr Duration settling_time = 200ms;
 constexpr Duration settling_max = 2s;
-
-// What an empty directory would found by default does not count for one that joined a cluster.
-Status settle_founding(NodeConfig& config, const Storage& storage) {
-  if (!config.founding || config.founding->cluster != 0) return {};
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (!*known || (*known)->node == config.self) return {};
-  config.founding.reset();
-  config.self = NodeId{};
-  return {};
-}
-
-// What must be right before anything is begun, so that the user hears of it at once.
-Status check_config(const NodeConfig& config, const Storage& storage) {
-  const auto known = cluster::read_identity(*storage.meta, system_table);
-  if (!known) return known.error();
-  if (config.founding) {
-    cluster::Settings settings = *config.founding;
-    if (settings.cluster == 0) settings.cluster = 1;  // drawn or read later
-    const Result<cluster::State> state = cluster::found(settings);
-    if (!state) return state.error();
-    if (member(*state, config.self) == nullptr)
-      return Error{ErrorCode::invalid_argument, "this node is not among the cluster's nodes"};
-  } else if (!*known && config.seeds.empty()) {
-    return Error{ErrorCode::invalid_argument,
-                 "the data directory is empty: name a member to --join, or found a cluster"};
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -133,6 +106,7 @@ class Node::Impl {
 
  private:
   Task<void> live() {
+    supervisor_.start();
     Status begun = co_await begin();
     // What a database says that has failed. To others it means that this node left as it was asked.
     if (!begun && !closing_ && begun.error().code == ErrorCode::closed)
@@ -141,24 +115,32 @@ class Node::Impl {
     begun_ = std::move(begun);
   }
 
+  Task<Result<cluster::Identity>> settle_identity() {
+    const auto known = cluster::read_identity(*storage_.meta, system_table);
+    if (!known) co_return known.error();
+    if (*known) co_return resume_identity(world_, storage_, config_);
+    bootstrapper_ = std::make_unique<Bootstrapper>(
+        Bootstrapper::Parts{world_, storage_, config_, run_, closing_});
+    co_return co_await bootstrapper_->run();
+  }
+
   Task<Status> begin() {
     const Status sound =
         forget_after_repair(storage_, world_.files(), config_, world_.control().random());
     if (!sound) co_return sound.error();
-    const Result<cluster::Identity> identity =
-        co_await settle_identity(world_, storage_, config_, run_, closing_);
+    const Result<cluster::Identity> identity = co_await settle_identity();
     if (!identity) co_return identity.error();
     identity_ = *identity;
-    PeerIdentity name{identity_->cluster, identity_->node, identity_->boot};
-    const Status listening = co_await world_.start_peers(name);
+    const Status listening = co_await world_.start_peers(peer_identity_of(*identity_));
     if (!listening) co_return listening.error();
 
     const auto failed = [this](Error why) {
       if (failed_ && !closing_) failed_(std::move(why));
     };
     hint_reader_.changed(1);  // nobody has looked yet whether there are any
-    control_ = std::make_unique<Control>(
-        Control::Parts{world_, storage_, hint_reader_, config_, *identity_, run_}, failed);
+    control_ = std::make_unique<Control>(Control::Parts{world_, storage_, hint_reader_, config_,
+                                                        *identity_, run_, bootstrapper_ != nullptr},
+                                         failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
     administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
@@ -181,8 +163,8 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
-    if (const Status loaded = supervisor_.load(node, reader_.rebuilding()); !loaded)
-      co_return loaded;
+    const Status loaded = supervisor_.load(node, reader_.rebuilding(), identity_->instance);
+    if (!loaded) co_return loaded;
     for (const auto& shard : shards_) {
       Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
       co_await std::move(opened);
@@ -197,6 +179,7 @@ class Node::Impl {
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
     begin_scrub();
+    supervisor_.start_upkeep();
     co_return Status();
   }
 
@@ -273,7 +256,7 @@ class Node::Impl {
                              config_.spans,
                              config_.slow_request,
                              config_.query_plus_literal,
-                             &write_throttle_,
+                             &value_throttle_,
                              memory_.responses_per_loop};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
@@ -283,6 +266,9 @@ class Node::Impl {
       shards_.clear();  // never connected nor started: there is nothing to close
       return loaded;
     }
+    // A disk that was rolled back looks like a restart. A first run has acknowledged nothing.
+    if (identity_->boot > 1)
+      for (const auto& shard : shards_) shard->repair.begin_catch_up();
     std::vector<kv::NodeRepair::Part> parts_of_repair;
     for (const auto& shard : shards_)
       parts_of_repair.push_back({&shard->loop, &shard->repair, &shard->scrub});
@@ -361,8 +347,29 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
+  }
+
+  SelfSigns self_signs() const {
+    const raft::GroupStatus group = control_->metadata().group().status();
+    SelfSigns signs;
+    if (group.stopped) signs.metadata_stopped = group.problem;
+    signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
+    signs.forgot = group.forgot;
+    signs.registered = control_->fence().may_mint();
+    signs.epoch = control_->metadata().view()->epoch();
+    const std::shared_ptr<const cluster::LivenessView> liveness = control_->liveness().view();
+    for (const cluster::MemberLiveness& member : liveness->members)
+      if (member.state == cluster::swim::State::alive)
+        signs.peer_epoch = std::max(signs.peer_epoch, member.epoch);
+    const auto reachable = [this](NodeId node) { return world_.control().peers().reachable(node); };
+    for (const auto& shard : shards_) {
+      signs.catching_up = signs.catching_up || shard->repair.startup_lag().any_behind(reachable);
+      signs.missed_epoch = std::max(signs.missed_epoch, shard->store->missed_epoch());
+    }
+    return signs;
   }
 
   Task<void> observe() {
@@ -381,6 +388,10 @@ class Node::Impl {
     while (*begun_ && !closing_ && !settled_ && clock.now() < enough &&
            !control_->is_settled(patience))
       co_await sleep_until(clock, clock.now() + poll_again);
+    if (*begun_ && !closing_ && !self_check_) {
+      self_check_.emplace(world_.control(), readiness_, [this] { return self_signs(); });
+      self_check_->start();
+    }
     settled_ = true;  // others may leave later: that makes a node that serves no less ready
     co_return *begun_;
   }
@@ -395,6 +406,7 @@ class Node::Impl {
     closing_ = true;
     supervisor_.retire();
     co_await nursery_.close();
+    if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
     if (observatory_) {
@@ -417,9 +429,11 @@ class Node::Impl {
   kv::HintReader hint_reader_;
   kv::HintArrivals hint_arrivals_;
   const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
-  kv::WriteThrottle write_throttle_{memory_.commits, [this] { return storage_.data->pressure(); }};
+  kv::ValueThrottle value_throttle_{{memory_.commits, memory_.reads},
+                                    [this] { return storage_.data->pressure(); }};
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
+  std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;
@@ -430,6 +444,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<Scrub> scrub_;
+  std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once

@@ -91,8 +91,9 @@ class Cluster(unittest.TestCase):
         shift = cls.nodes[0].port - EXPECTED["first_port"]
         for node in cls.nodes:
             cls.addClassCleanup(node.kill)
-            node.config.write_text(re.sub(
-                r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), node.config.read_text()))
+            config = node.config.read_text().replace("127.0.0.1", node.host)
+            node.config.write_text(
+                re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config))
         # While n3 is down its hints stay pending, and the cluster cannot close earlier boots, after
         # which a watch cursor of this age is rightly too old.
         servers.start(cls.nodes[:2], CURRENT)

@@ -269,7 +269,7 @@ def format_expected(expected):
 def main(binary, output):
     output.mkdir()
     with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
-        nodes = servers.new_servers(root, ["n1", "n2", "n3"], FIRST_PORT)
+        nodes = servers.new_servers(root, ["n1", "n2", "n3"], "127.0.0.1", FIRST_PORT)
         try:
             expected = write_cluster(binary, nodes, output)
         finally:

@@ -3,6 +3,7 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import re
 import signal
 import subprocess
@@ -18,7 +19,8 @@ import cluster  # noqa: E402
 cluster.Record.path = None
 
 CURRENT = os.path.abspath(cluster.OURO)
-HOST = "127.0.0.1"
+# A loopback address for this process alone: other tests cannot take the ports of a stopped node.
+HOST = "127.{}.{}.{}".format(*(random.randrange(1, 255) for _ in range(3)))
 OLD_LEVEL, NEW_LEVEL = 1, 2  # the feature levels of the release and of the current build
 WAIT_SECONDS = 120
 JSON = {"Content-Type": "application/json"}
@@ -52,10 +54,10 @@ def environment_with(variables):
 class Server(cluster.Node):
     """One node. Its configuration, data and log are NAME.toml, NAME and NAME.log in `root`."""
 
-    def __init__(self, root, name, port):
-        super().__init__(name, HOST, port)
+    def __init__(self, root, name, host, port):
+        super().__init__(name, host, port)
         self.root, self.peer_port = pathlib.Path(root), port + 1
-        self.address = f"{HOST}:{port}"
+        self.address = f"{host}:{port}"
         self.config, self.log = self.root / f"{name}.toml", self.root / f"{name}.log"
         self.binary = self.process = None
 
@@ -120,15 +122,15 @@ class Server(cluster.Node):
         return self.call("GET", "/v1/cluster")["feature_level"]
 
 
-def new_servers(root, names, first_port=None):
+def new_servers(root, names, host=HOST, first_port=None):
     """Servers on consecutive pairs of ports, by default free ones."""
     first_port = first_port or free_ports(2 * len(names))
-    return [Server(root, name, first_port + 2 * i) for i, name in enumerate(names)]
+    return [Server(root, name, host, first_port + 2 * i) for i, name in enumerate(names)]
 
 
 def write_founder_configs(founders, settings=""):
     members = "".join(
-        f'\n[[node]]\nid = {i + 1}\nname = "{server.name}"\nhost = "{HOST}"\n'
+        f'\n[[node]]\nid = {i + 1}\nname = "{server.name}"\nhost = "{server.host}"\n'
         f"http_port = {server.port}\npeer_port = {server.peer_port}\n"
         for i, server in enumerate(founders))
     for server in founders:
@@ -140,8 +142,8 @@ def write_founder_configs(founders, settings=""):
 def write_joiner_config(server, member):
     server.config.write_text(
         f'name = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n'
-        f"http_port = {server.port}\npeer_port = {server.peer_port}\n"
-        f'join = ["{HOST}:{member.peer_port}"]\n')
+        f'bind = "{server.host}"\nhttp_port = {server.port}\npeer_port = {server.peer_port}\n'
+        f'join = ["{member.host}:{member.peer_port}"]\n')
 
 
 def start(servers, binary, **environment):

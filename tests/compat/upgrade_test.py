@@ -190,6 +190,26 @@ class Upgrade(unittest.TestCase):
         self.assert_level(NEW_LEVEL)
         self.assert_nothing_is_lost()
 
+    def test_scans_and_watches_continue_on_a_node_of_the_other_version(self):
+        self.restart(self.nodes[0], CURRENT)
+        self.assert_nothing_is_lost()  # also stops the load, so that the listings stay the same
+        new, old, _ = self.nodes
+        new.call("PUT", "/v1/buckets/watched", {"watch": True})
+        servers.wait_until_connected(self.nodes)
+        for number, (first, second) in enumerate(((new, old), (old, new))):
+            for order in ("key", "token"):
+                target = f"/v1/kv/{STRICT}?order={order}"
+                page = first.call("GET", f"{target}&limit=5")
+                rest = second.call("GET", f"{target}&cursor={page['cursor']}")
+                self.assertEqual(page["items"] + rest["items"], first.call("GET", target)["items"])
+
+            target = "/v1/watch/watched?feed=longpoll&since="
+            cursor = first.call("GET", f"{target}now&timeout=2000")["cursor"]
+            written = first.put(f"k{number}", b"v", bucket="watched", query="?w=3")
+            self.assertEqual(written.status, 201)
+            events = second.call("GET", f"{target}{cursor}&timeout=10000")["events"]
+            self.assertEqual([event["key"] for event in events], [f"k{number}"])
+
     def test_a_cluster_can_be_downgraded_until_the_level_is_raised(self):
         self.roll(CURRENT)
         # The release must also read what the new build writes once no old node is left.
@@ -215,6 +235,14 @@ class Upgrade(unittest.TestCase):
         self.assert_release_exits(n3)
         self.bring_up(n3, CURRENT)
         self.assert_level(NEW_LEVEL)
+
+        # The directory alone must stop the release, without a peer that rejects it.
+        self.load.stop()
+        for node in self.nodes:
+            node.stop()
+        self.assert_release_exits(n1)
+        servers.start(self.nodes, CURRENT)
+        servers.wait_until_connected(self.nodes)
         self.assert_nothing_is_lost()
 
 

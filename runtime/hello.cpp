@@ -1,5 +1,6 @@
 #include "runtime/hello.hpp"
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -7,6 +8,14 @@ namespace ouro {
 namespace {
 
 std::string number(NodeId id) { return std::to_string(to_integer(id)); }
+
+/// A cluster id as it is written everywhere: 16 hexadecimal digits.
+std::string cluster_id_text(std::uint64_t id) {
+  std::string text(16, '0');
+  for (auto digit = text.rbegin(); id != 0; ++digit, id >>= 4U)
+    *digit = "0123456789abcdef"[id & 15U];
+  return text;
+}
 
 }  // namespace
 
@@ -32,8 +41,8 @@ Status check_caller(const PeerIdentity& own, const Hello& caller) {
   if (own.cluster == 0) return Error{ErrorCode::denied, "this node belongs to no cluster yet"};
   if (caller.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(caller.node) + " belongs to cluster " +
-                                        std::to_string(caller.cluster) + ", this node to cluster " +
-                                        std::to_string(own.cluster)};
+                                        cluster_id_text(caller.cluster) +
+                                        ", this node to cluster " + cluster_id_text(own.cluster)};
   if (caller.node == own.node || caller.node == NodeId{0})
     return Error{ErrorCode::denied, "a peer calls itself node " + number(caller.node) +
                                         ", which is this node's name or nobody's"};
@@ -44,8 +53,8 @@ Status check_answer(const PeerIdentity& own, const Hello& answer, NodeId expecte
   const bool stranger = own.cluster == 0 && own.node == NodeId{0};
   if (!stranger && answer.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(answer.node) + " belongs to cluster " +
-                                        std::to_string(answer.cluster) + ", this node to cluster " +
-                                        std::to_string(own.cluster)};
+                                        cluster_id_text(answer.cluster) +
+                                        ", this node to cluster " + cluster_id_text(own.cluster)};
   if (answer.node == NodeId{0} && stranger)
     return Error{ErrorCode::busy, "the node has too many strangers to listen to: try again later"};
   if (answer.node == NodeId{0})

@@ -259,8 +259,8 @@ Result<std::unique_ptr<FileLock>> lock_database(FileSystem& files, const std::st
   auto lock = files.lock(lock_path(directory));
   if (!lock && lock.error().code == ErrorCode::denied)
     return Error{ErrorCode::denied, directory +
-                                        ": a running node has it open; stop the node, or take a "
-                                        "checkpoint and look at that"};
+                                        ": a running node has it open; stop the node "
+                                        "and try again"};
   return lock;
 }
 

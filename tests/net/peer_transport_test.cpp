@@ -247,7 +247,7 @@ TEST_CASE("nodes of another cluster never talk") {
   const Result<Message> reply = ask(loop, one, NodeId(2), message_of("x"));
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == ErrorCode::unreachable);
-  CHECK(reply.error().message.find("belongs to cluster 99") != std::string::npos);
+  CHECK(reply.error().message.find("belongs to cluster 0000000000000063") != std::string::npos);
   CHECK(one.transport.counters().hellos_refused.value() == 1);
   CHECK(two.transport.counters().hellos_refused.value() == 1);
   CHECK(two.transport.counters().requests_served.value() == 0);

@@ -132,7 +132,7 @@ TEST_CASE("a node of another cluster or another node behind an address is not be
   s.m3.start(three, 99);
   s.m1.set_addresses({{three, "m2", 1}, {two, "m3", 1}});
   CHECK(contains(s.m1.outcome(s.m1.call(three)), "node 12 answers where node 13 was expected"));
-  CHECK(contains(s.m1.outcome(s.m1.call(two)), "belongs to cluster 99"));
+  CHECK(contains(s.m1.outcome(s.m1.call(two)), "belongs to cluster 0000000000000063"));
   s.scheduler.run_for(5s);
   CHECK_FALSE(s.m1.loop(PeerLane::foreground).peers().reachable(two));
   CHECK_FALSE(s.m1.loop(PeerLane::foreground).peers().was_lost(two));

@@ -6,7 +6,7 @@ namespace ouro::kv {
 
 Task<Result<Pulled>> TransferHomes::pull(PullOrder order, bool* source_failed) {
   const ArcId arc = order.arc;
-  return homes_.at_home(arc, at(arc).receiver->pull(std::move(order), source_failed));
+  return homes_.at_home(arc, at(arc).receiver->pull(order, source_failed));
 }
 
 Task<Result<Content>> TransferHomes::content(ArcId arc) {

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import servers
-from checked_load import CheckedLoad
+from checked_load import STRICT, CheckedLoad, value_of
 from servers import CURRENT, NEW_LEVEL, OLD_LEVEL
 
 FAILED = 1
@@ -98,7 +98,8 @@ class Upgrade(unittest.TestCase):
             if attempts[-1].returncode == 0:
                 plan = json.loads(attempts[-1].stdout)
                 self.assertGreater(plan["replicas"], 0)
-                attempts.append(through.command("cluster", "commit", "--yes", "--plan", plan["hash"]))
+                attempts.append(
+                    through.command("cluster", "commit", "--yes", "--plan", plan["hash"]))
             return attempts[-1].returncode == 0
 
         servers.wait_until(committed, lambda: f"the plan is committed: {attempts[-1]}")
@@ -108,7 +109,8 @@ class Upgrade(unittest.TestCase):
             states = [each.call("GET", "/v1/cluster") for each in self.nodes]
             return all(state["change"] is None and not state["staged"] for state in states)
 
-        servers.wait_until(joined, lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
+        servers.wait_until(joined,
+                           lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
         self.assertIn(node.name, node.call("GET", "/v1/ring")["owners"])
         self.settle(node)
 
@@ -142,6 +144,21 @@ class Upgrade(unittest.TestCase):
     def assert_nothing_is_lost(self):
         self.assertGreater(self.load.verify(), 200)
 
+    def test_the_load_notices_a_lost_write_and_an_undone_delete(self):
+        self.load.stop()
+        node = self.nodes[0]
+        certain = {name: history for name, history in self.load.clients[0].histories.items()
+                   if name[0] == STRICT and history.acknowledged and not history.uncertain_puts
+                   and not history.last_uncertain_delete}
+        _, lost = next(name for name, history in certain.items() if history.exists)
+        _, deleted = next(name for name, history in certain.items() if not history.exists)
+        self.assertEqual(node.delete(lost, STRICT, "?w=3").status, 204)
+        self.assertEqual(node.put(deleted, value_of(0), bucket=STRICT).status, 201)
+        with self.assertRaises(AssertionError) as raised:
+            self.load.verify()
+        self.assertRegex(str(raised.exception), f"'{lost}'.* an acknowledged write is missing")
+        self.assertRegex(str(raised.exception), f"'{deleted}'.* deleted value is back")
+
     def test_a_rolling_upgrade_with_hints_and_transfers_loses_nothing(self):
         n1, n2, n3 = self.nodes
 
@@ -173,6 +190,26 @@ class Upgrade(unittest.TestCase):
         self.assert_level(NEW_LEVEL)
         self.assert_nothing_is_lost()
 
+    def test_scans_and_watches_continue_on_a_node_of_the_other_version(self):
+        self.restart(self.nodes[0], CURRENT)
+        self.assert_nothing_is_lost()  # also stops the load, so that the listings stay the same
+        new, old, _ = self.nodes
+        new.call("PUT", "/v1/buckets/watched", {"watch": True})
+        servers.wait_until_connected(self.nodes)
+        for number, (first, second) in enumerate(((new, old), (old, new))):
+            for order in ("key", "token"):
+                target = f"/v1/kv/{STRICT}?order={order}"
+                page = first.call("GET", f"{target}&limit=5")
+                rest = second.call("GET", f"{target}&cursor={page['cursor']}")
+                self.assertEqual(page["items"] + rest["items"], first.call("GET", target)["items"])
+
+            target = "/v1/watch/watched?feed=longpoll&since="
+            cursor = first.call("GET", f"{target}now&timeout=2000")["cursor"]
+            written = first.put(f"k{number}", b"v", bucket="watched", query="?w=3")
+            self.assertEqual(written.status, 201)
+            events = second.call("GET", f"{target}{cursor}&timeout=10000")["events"]
+            self.assertEqual([event["key"] for event in events], [f"k{number}"])
+
     def test_a_cluster_can_be_downgraded_until_the_level_is_raised(self):
         self.roll(CURRENT)
         # The release must also read what the new build writes once no old node is left.
@@ -198,6 +235,14 @@ class Upgrade(unittest.TestCase):
         self.assert_release_exits(n3)
         self.bring_up(n3, CURRENT)
         self.assert_level(NEW_LEVEL)
+
+        # The directory alone must stop the release, without a peer that rejects it.
+        self.load.stop()
+        for node in self.nodes:
+            node.stop()
+        self.assert_release_exits(n1)
+        servers.start(self.nodes, CURRENT)
+        servers.wait_until_connected(self.nodes)
         self.assert_nothing_is_lost()
 
 

@@ -52,8 +52,9 @@ TEST_CASE("clocks without a deciding majority are logged when that begins and en
   LoggedClocks t;
   SECTION("they disagree") {
     const kv::ClockComparison split{true, false, 1h};
-    CHECK(t.after(split, 1s).ends_with("seconds=+3600.0"));
-    CHECK(t.after(split, 2s).empty());
+    CHECK(t.after(split, 1s).empty());
+    CHECK(t.after(split, 4s).ends_with("seconds=+3600.0"));
+    CHECK(t.after(split, 5s).empty());
   }
   SECTION("too few are heard") {
     CHECK(t.after({}, 1s).empty());

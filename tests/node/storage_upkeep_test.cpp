@@ -29,9 +29,13 @@ struct Nodes {
     REQUIRE((outcome && *outcome));
     return std::move(**outcome);
   }
-  bool put(const std::string& key) {
+  std::string noise() {
     std::string value;
     while (value.size() < 2000) put_fixed(value, random.next());
+    return value;
+  }
+  bool put(const std::string& key) {
+    const std::string value = noise();
     const bool written = run(cluster.put(n1, {"b", key}, value, std::nullopt, 3s)).has_value();
     if (written) model[key] = value;
     return written;
@@ -146,6 +150,19 @@ TEST_CASE("a quiet node gives back the space of deleted and dropped data", "[upk
   CHECK(t.wrong(n1, 1) == 0);
   REQUIRE(t.first.ask("/v1/buckets/b", HttpMethod::del).status < 300);
   CHECK(t.cluster.wait(15s, [&] { return t.first.data_bytes() < 30'000; }));
+}
+
+TEST_CASE("an idle node gives back the space of expired data", "[upkeep]") {
+  Nodes t(1);
+  for (int i = 0; i < 100; ++i) {
+    kv::Put put{{"b", std::to_string(i)}, SharedBytes(t.noise()), "text/plain", {}, {}, Instant()};
+    put.ttl_seconds = 20;
+    REQUIRE(t.run(t.cluster.put(n1, put, 3s)).has_value());
+  }
+  t.pass(1min);
+  CHECK(t.first.data_bytes() > 200'000);
+  t.pass(3min);
+  CHECK(t.first.data_bytes() < 30'000);
 }
 
 TEST_CASE("a corrupt block is rebuilt from the other replicas", "[upkeep]") {

@@ -302,6 +302,7 @@ TEST_CASE("a node with corrupt metadata gets it from the other members", "[upkee
   t.cluster.kill(n1);
   const std::string log = t.first.files(DiskProbe::meta, ".wal").back();
   t.first.disk().flip(log, 100);
+  t.pass(5s);  // boot numbers follow the clock in seconds, and the last one is lost with the log
   t.start(n1);
   CHECK(t.first.disk().exists("/data0/meta/lost"));
   CHECK(t.wrong(n1, 3) == 0);

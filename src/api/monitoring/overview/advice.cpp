@@ -164,9 +164,6 @@ class Rules {
           fmt::format("{} takes no writes: {}", node.name, node.storage_problem),
           node.storage_remedy.empty() ? fmt::format("ouro node logs {} --level warn", node.name)
                                       : node.storage_remedy);
-    if (!node.corruption.empty())
-      say(Severity::critical, "storage_corrupt", fmt::format("{}: {}", node.name, node.corruption),
-          node.corruption_remedy);
     if (node.disk_free >= disk_low) return;
     const bool urgent = node.disk_free < disk_nearly_full;
     say(urgent ? Severity::critical : Severity::warning, "disk_low",

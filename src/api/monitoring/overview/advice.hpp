@@ -29,15 +29,13 @@ struct Advice {
 /// What is known of one member. What is not known is absent, and no rule speaks of it.
 struct NodeSituation {
   std::string name;
-  std::string status = "active";         ///< As the metadata has it.
-  std::optional<Duration> silent_for{};  ///< Nobody hears of it, for so long.
-  bool slow = false;                     ///< It lives, but answers late.
-  std::string version{};                 ///< Empty: it did not answer.
-  double disk_free = 1;                  ///< A share of the disk.
-  std::string storage_problem{};         ///< Why its engine takes no writes.
-  std::string storage_remedy{};          ///< Empty if the node names none.
-  std::string corruption{};              ///< What is corrupt and not repaired yet.
-  std::string corruption_remedy{};
+  std::string status = "active";          ///< As the metadata has it.
+  std::optional<Duration> silent_for{};   ///< Nobody hears of it, for so long.
+  bool slow = false;                      ///< It lives, but answers late.
+  std::string version{};                  ///< Empty: it did not answer.
+  double disk_free = 1;                   ///< A share of the disk.
+  std::string storage_problem{};          ///< Why its engine takes no writes.
+  std::string storage_remedy{};           ///< Empty if the node names none.
   std::optional<Duration> clock_ahead{};  ///< Of this node's clock; negative: behind.
   double load = 1;                        ///< Its arcs, as a share of what its weight deserves.
   bool lost = false;                      ///< Declared lost, and not removed yet.

@@ -176,8 +176,6 @@ class Overview {
     situation.storage_problem = text_at(vitals, "storage_problem");
     situation.faults = faults_in(vitals);
     situation.storage_remedy = text_at(vitals, "storage_remedy");
-    situation.corruption = text_at(vitals, "corruption");
-    situation.corruption_remedy = text_at(vitals, "corruption_remedy");
     situation.clock_ahead = told->clock_ahead;
     situation.limits = limits_at(vitals);
     if (const double total = number_at(vitals, "disk", "total"); total > 0)

@@ -48,8 +48,8 @@ Task<void> Recorder::tick() {
   vitals_.transfers = incoming.size();
   vitals_.transferred = 0;
   for (const cluster::IncomingArc& arc : incoming) vitals_.transferred += arc.bytes;
+  vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
   look_at_storage();
-  if (instruments_.faults) vitals_.faults = instruments_.faults();
   note_dropped_hints();
   add_row();
   ++ticks_;
@@ -76,6 +76,9 @@ void Recorder::look_at_storage() {
   vitals_.storage_problem = full_ticks_ >= window ? problem : std::string();
   vitals_.storage = instruments_.storage();
   if (!vitals_.storage.writes.text.empty()) vitals_.storage_problem = vitals_.storage.writes.text;
+  if (const StorageIssue& corruption = vitals_.storage.corruption; !corruption.text.empty())
+    vitals_.faults.push_back(
+        {"storage_corrupt", "has corrupt data: " + corruption.text, corruption.remedy});
 }
 
 void Recorder::note_dropped_hints() {

@@ -97,8 +97,6 @@ std::string vitals_json(const Vitals& vitals) {
                         {"storage_problem", vitals.storage_problem},
                         {"faults", faults_entry(vitals)},
                         {"storage_remedy", vitals.storage.writes.remedy},
-                        {"corruption", vitals.storage.corruption.text},
-                        {"corruption_remedy", vitals.storage.corruption.remedy},
                         {"loop_lag_us", short_number(vitals.loop_lag_us)},
                         {"row", std::move(row)}});
 }

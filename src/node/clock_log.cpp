@@ -11,6 +11,9 @@ namespace {
 /// A skew is logged from this size on, and ends within the tolerance, so that it does not flap.
 constexpr kv::ClockOffset logged_skew = 2 * kv::clock_tolerance;
 
+/// A shorter disagreement only means that some replies have yet to arrive.
+constexpr Duration logged_split = std::chrono::seconds(3);
+
 std::string signed_seconds(kv::ClockOffset offset) {
   return fmt::format("{:+.1f}", std::chrono::duration<double>(offset).count());
 }
@@ -52,12 +55,16 @@ void ClockLog::log_skews(const kv::ClockComparison& clocks) {
 }
 
 void ClockLog::log_majority(const kv::ClockComparison& clocks, Instant now) {
-  if (clocks.majority_heard && clocks.spread > logged_skew && !std::exchange(disagreeing_, true))
+  if (clocks.majority_heard && clocks.spread > logged_skew)
+    split_since_ = split_since_.value_or(now);
+  else
+    split_since_.reset();
+  if (split_since_ && now - *split_since_ >= logged_split && !std::exchange(split_logged_, true))
     sink_(true,
           "msg=\"clock skew: the members' clocks disagree and no majority decides; values may "
           "outlive their TTL; check time synchronization on all nodes\" seconds=" +
               signed_seconds(clocks.spread));
-  if (clocks.agreed && std::exchange(disagreeing_, false))
+  if (clocks.agreed && std::exchange(split_logged_, false))
     sink_(false, "msg=\"clock skew ended: a majority of the clocks agrees again\"");
 
   if (clocks.majority_heard) {

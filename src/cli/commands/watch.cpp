@@ -63,10 +63,9 @@ int watch(const WatchArguments& arguments) {
     if (quiet) continue;
     const Json changes = Json::parse(answer->body, nullptr, false);
     if (!changes.is_object())
-      return tell_failure(Error{ErrorCode::corruption, "the node's answer was not understood"},
-                          false);
+      return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
     if (changes.value("resync", false))
-      say("some changes can be told no more: list the bucket (ouro scan) to see what is there");
+      say("some changes are no longer available: resynchronize with ouro scan");
     for (const Json& event : changes.value("events", Json::array())) print(event, arguments);
     std::fflush(stdout);
     cursor = changes.value("cursor", cursor);
@@ -81,11 +80,13 @@ void add_watch(CLI::App& app, Chosen& chosen) {
       add_command(app, "watch", "Follow the changes of a bucket that has watch=true",
                   "  ouro bucket set orders watch=true\n  ouro watch orders --prefix 2026/");
   command.add_option("BUCKET", arguments->bucket)->required();
-  command.add_option("--prefix", arguments->prefix, "Only keys that begin with this");
-  command.add_option("--since", arguments->since, "now, 0 (all there is first), or a cursor")
+  command.add_option("--prefix", arguments->prefix, "Only keys with this prefix");
+  command
+      .add_option("--since", arguments->since,
+                  "Starting point: now, 0 (existing keys first), or a cursor")
       ->capture_default_str();
   add_node(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "One JSON object for each change");
+  command.add_flag("--json", arguments->reach.json, "Print one JSON object per change");
   on_chosen(command, chosen, [arguments] { return watch(*arguments); });
 }
 

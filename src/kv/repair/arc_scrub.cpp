@@ -181,7 +181,7 @@ Task<void> ArcScrub::compare_keys(SumsOrder order, NodeId other, Differences& fo
 
 Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, NodeId other) {
   for (unsigned attempt = 0; attempt < tries_max && !closing_; ++attempt) {
-    order.as_of = parts_.loop.clock().wall();
+    order.as_of = parts_.latest_time ? parts_.latest_time() : parts_.loop.clock().wall();
     const std::shared_ptr<const engine::Snapshot> snapshot = parts_.db.snapshot();
     Result<Sums> theirs = co_await ask(other, order);
     if (!theirs) break;

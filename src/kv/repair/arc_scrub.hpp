@@ -51,6 +51,8 @@ class ArcScrub {
     NodeId self{};
     std::function<void(const std::string&)> found;  ///< Told of each difference, a sentence.
     ScrubSchedule schedule = {};
+    /// TimeSpan::latest: owners may have dropped what expired before. Null: the loop's clock.
+    std::function<WallTime()> latest_time = {};
   };
   explicit ArcScrub(Parts parts);
 

@@ -179,9 +179,10 @@ class Rules {
     const Duration off = std::chrono::abs(ahead);
     if (off < clock_off) return;
     say(Severity::warning, "clock_skew",
-        fmt::format("the clock of {} is {:.1f} s {}: \"last write wins\" and expiry go by it",
-                    node.name, std::chrono::duration<double>(off).count(),
-                    ahead > 0ns ? "ahead" : "behind"),
+        fmt::format(
+            "the clock of {} is {:.1f} s {}: expiry and dates need a majority of correct clocks",
+            node.name, std::chrono::duration<double>(off).count(),
+            ahead > 0ns ? "ahead" : "behind"),
         "timedatectl set-ntp true");
   }
 

@@ -80,6 +80,18 @@ TEST_CASE("a node that starts with a wrong clock follows the others from its fir
   });
 }
 
+TEST_CASE("a write right after a clock step has the majority's time", "[clocks]") {
+  play([](std::uint64_t seed) {
+    Stage s(seed);
+    const NodeId node = s.owners("k")[0];
+    step(s, node, seed % 2 == 0 ? 24h : -24h);
+    REQUIRE(s.put(node, "k", "v", {.ttl = 5}));
+    CHECK(date_error(s, node, "k") == 0);
+    s.pass(6s);
+    CHECK(s.read(node, "k").empty());
+  });
+}
+
 TEST_CASE("a value that was dropped by a steady time stays gone when time goes back",
           "[clocks][S-28]") {
   play([](std::uint64_t seed) {

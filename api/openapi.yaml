@@ -13,6 +13,10 @@ info:
 
     A PUT or DELETE that sends the `Ouro-Context` of an earlier response replaces exactly the values that the response
     showed. Concurrent writes are kept as siblings. An arc is a partition of the ring.
+
+    In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
+    Repr-Digest. A header that would change the meaning of a request, such as If-Match or Idempotency-Key, is rejected with
+    400 by operations that cannot obey it.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://localhost:7070
@@ -154,6 +158,7 @@ paths:
       operationId: create_value
       tags: [values]
       summary: Write a value under a generated key
+      description: The key is a version 7 UUID or, with an Idempotency-Key, a version 8 UUID derived from it.
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
@@ -163,11 +168,13 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" } }
+        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
+        - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
       requestBody: { required: true, content: { "*/*": {} } }
       responses:
         "201":
           description: Written.
-          headers: { Location: { required: true, schema: { type: string, pattern: "^/v1/kv/" } } }
+          headers: { Location: { required: true, schema: { type: string, pattern: "/v1/kv/" }, description: "An absolute path; for HTTP/1.0 without X-Forwarded-Prefix, a relative reference." } }
           content: { "*/*": {} }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -180,6 +187,8 @@ paths:
       description: >-
         A batch is not atomic. Once the results total 16 MiB, the remaining gets are not executed and return status 503 with
         code batch_full. Request those keys again.
+      parameters:
+        - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
       requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Batch" } } } }
       responses:
         "200": { description: One result per operation in request order., content: { application/json: { schema: { $ref: "#/components/schemas/BatchResults" } } } }
@@ -199,7 +208,7 @@ paths:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
         - { name: feed, in: query, schema: { enum: [sse, longpoll] } }
-        - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
+        - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
@@ -410,7 +419,7 @@ paths:
       operationId: get_used_buckets
       tags: [buckets]
       summary: List the buckets that have been written to
-      description: '"buckets": [{"name"}], configured or not, at most 1000 per node. A bucket whose keys were all deleted is listed until it is dropped.'
+      description: '"buckets": [{"name"}], configured or not, at most 1000 per node. While "more" is true, "cursor" names the next page; "partial" says that a node''s names may be missing. A bucket whose keys were all deleted is listed until it is dropped.'
       parameters: [{ $ref: "#/components/parameters/node" }, { name: cursor, in: query, schema: { type: string }, description: The cursor of the previous page. }]
       responses: *nodes
   /v1/hot-keys:

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include "api/http/header_policy.hpp"
 
 namespace contract_test {
 
@@ -31,15 +32,16 @@ std::set<std::string> words(std::string_view text) {
   return found;
 }
 
-/// The names of an operation's parameters in the query.
-std::set<std::string> query_of(const nlohmann::json& contract, const nlohmann::json& operation) {
+/// The names of an operation's parameters in the query, or in another `place`.
+std::set<std::string> query_of(const nlohmann::json& contract, const nlohmann::json& operation,
+                               const std::string& place = "query") {
   std::set<std::string> names;
   for (const nlohmann::json& entry : operation.value("parameters", nlohmann::json::array())) {
     const nlohmann::json& parameter =
         entry.contains("$ref")
             ? contract.at(nlohmann::json::json_pointer(entry["$ref"].get<std::string>().substr(1)))
             : entry;
-    if (parameter["in"] == "query") names.insert(parameter["name"].get<std::string>());
+    if (parameter["in"] == place) names.insert(parameter["name"].get<std::string>());
   }
   return names;
 }
@@ -59,6 +61,12 @@ TEST_CASE("the contract has every route with its parameters, and no others") {
     const nlohmann::json& operation = contract["paths"][path][method];
     if (route.parameters != "*") CHECK(query_of(contract, operation) == words(route.parameters));
     if (operation.contains("requestBody")) CHECK(route.body_max > 0);
+    for (const std::string& name : query_of(contract, operation, "header")) {
+      CAPTURE(name);
+      HttpHead head;
+      head.fields.emplace_back(name, "1");
+      CHECK_FALSE(problem_with_headers(head, route));
+    }
   }
   for (const auto& [path, methods] : contract["paths"].items())
     for (const char* method : {"get", "put", "post", "delete"}) {

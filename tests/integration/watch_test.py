@@ -2,6 +2,7 @@
 """Watches on three nodes, followed as curl and browsers do."""
 import http.client
 import json
+import subprocess
 import threading
 import time
 import zlib
@@ -145,6 +146,56 @@ class Watch(ClusterTest):
     def test_an_unwatched_bucket_cannot_be_followed(self):
         self.assert_problem(self.cluster.nodes[0].ask("GET", "/v1/watch/plain"), 400,
                             "invalid_argument")
+
+
+class LargeRing(ClusterTest):
+    size = 1
+
+    def test_the_command_prints_existing_keys_once(self):
+        node = self.cluster.nodes[0]
+        node.ask("PUT", "/v1/buckets/few", '{"watch":true}')
+        keys = [f"k{i}" for i in range(20)]
+        for key in keys:
+            node.put(key, b"v", bucket="few")
+        with subprocess.Popen([cluster.OURO, "watch", "few", "--since", "0", "--node", f"{node.host}:{node.port}"],
+                              stdout=subprocess.PIPE, text=True) as watch:
+            try:
+                self.assertCountEqual([watch.stdout.readline().split()[1] for _ in keys], keys)
+                node.put("later", b"v", bucket="few")
+                self.assertEqual(watch.stdout.readline().split(), ["put", "later"])
+            finally:
+                watch.kill()
+
+    def test_the_cursors_of_4096_arcs_stay_short(self):
+        node = self.cluster.nodes[0]
+        for arcs in (512, 1024, 2048, 4096):
+            cluster.wait_until(lambda: node.ask("POST", "/v1/cluster/double", json.dumps({"arcs": arcs})).status == 200,
+                               60, f"the ring has {arcs} arcs")
+        node.ask("PUT", "/v1/buckets/wide", '{"watch":true}')
+
+        def write(keys):
+            ops = [{"op": "put", "bucket": "wide", "key": key, "value": "v"} for key in keys]
+
+            def all_written():
+                results = node.ask("POST", "/v1/batch", json.dumps({"ops": ops})).json().get("results", [{}])
+                return all(result.get("status") in (201, 204) for result in results)
+            cluster.wait_until(all_written, 60, "the batch is written")
+
+        def poll(since, timeout):
+            answer = node.ask("GET", f"/v1/watch/wide?feed=longpoll&timeout={timeout}&since={since}")
+            self.assertEqual(answer.status, 200, answer)
+            self.assertLessEqual(len(answer.json()["cursor"]), 4000)
+            return answer.json()["cursor"], [event["key"] for event in answer.json()["events"]]
+
+        for part in range(12):
+            write(f"{part}-{i}" for i in range(500))
+        cursor, _ = poll("now", 1)
+        for key in ("a", "b"):
+            write([key])
+            cursor, keys = poll(cursor, 10000)
+            self.assertEqual(keys, [key])
+        # The second and third cursor refer to the position that was stored for the first.
+        self.assertEqual(len(node.ask("GET", "/v1/kv/.ouro-cursors").json()["items"]), 1)
 
 
 if __name__ == "__main__":

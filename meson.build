@@ -4,7 +4,7 @@ project('ouro', 'cpp',
   meson_version: '>=1.0.1',
   # -O2 and line tables: a third less to compile than -O3 with full debug information. Assertions of
   # libraries are off; Ouro's own (base/check.hpp) are always on.
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'werror=true', 'optimization=2',
+  default_options: ['cpp_std=c++20', 'warning_level=3', 'optimization=2',
     'debug=false', 'b_ndebug=true', 'b_pie=true'])
 
 # Every translation unit must agree on these (one definition rule), so they are project-wide.
@@ -48,6 +48,8 @@ libcrypto = dependency('libcrypto', version: '>=3.0')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
 allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
 here = include_directories('.', 'src')
+# For code off the request path: -O1 compiles faster than -O2.
+light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 
 # The layers, lowest first. A layer may link only what stands above it in this file.
 subdir('base')

@@ -9,9 +9,10 @@ namespace {
 
 using kv::Operation;
 
-// Three digits are more than anybody reads, and make rows short.
+// Rounds to keep rows short. Small values keep three decimals: CPU usage is a fraction of a core.
 Json short_number(double value) {
-  const double rounded = value < 1e6 ? std::round(value * 10) / 10 : std::round(value);
+  const double scale = value < 10 ? 1000 : 10;
+  const double rounded = value < 1e6 ? std::round(value * scale) / scale : std::round(value);
   if (rounded == std::floor(rounded)) return static_cast<std::int64_t>(rounded);
   return rounded;
 }
@@ -33,6 +34,17 @@ Json hints_entry(const Vitals& vitals) {
           {"paused", hints.paused},
           {"dropped", vitals.hints_dropped},
           {"targets", std::move(targets)}};
+}
+
+Json faults_entry(const Vitals& vitals) {
+  Json faults = Json::array();
+  for (const NodeFault& fault : vitals.faults)
+    faults.push_back({{"code", fault.code},
+                      {"text", fault.text},
+                      {"fix", fault.fix},
+                      {"blocks_serving", fault.blocks_serving},
+                      {"transient", fault.transient}});
+  return faults;
 }
 
 Json limits_entry(const Resources& has) {
@@ -83,6 +95,7 @@ std::string vitals_json(const Vitals& vitals) {
                         {"hints", hints_entry(vitals)},
                         {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
                         {"storage_problem", vitals.storage_problem},
+                        {"faults", faults_entry(vitals)},
                         {"storage_remedy", vitals.storage.writes.remedy},
                         {"corruption", vitals.storage.corruption.text},
                         {"corruption_remedy", vitals.storage.corruption.remedy},

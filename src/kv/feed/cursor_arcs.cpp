@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 #include <vector>
+#include "cluster/state/boot_numbers.hpp"
 
 namespace ouro::kv {
 namespace {
@@ -84,7 +85,7 @@ void put_cell(std::string& out, std::span<const Interval> intervals, std::uint64
   put_varint(out, list_code.pack(intervals.size()));
   for (const Interval& interval : intervals) {
     put_varint(out, interval.first);
-    put_varint(out, interval.last - interval.first);
+    put_varint(out, interval.closed() ? interval.since : interval.last - interval.first);
   }
 }
 
@@ -146,9 +147,15 @@ class ColumnReader {
       return counter_ >= 1 && counter_ <= delta_counter_max;
     }
     for (std::uint64_t count = list_code.number(code); count > 0; --count) {
-      Interval interval{actor, reader_.varint_up_to(counter_max), 0};
-      interval.last = interval.first + reader_.varint_up_to(counter_max - interval.first);
-      const bool valid = !interval.closed() || (interval.last == counter_max && actor.boot != 0);
+      Interval interval{actor, reader_.varint_up_to(counter_max), counter_max};
+      if (interval.closed())
+        interval.since = static_cast<Boot>(reader_.varint_up_to(actor.boot));
+      else
+        interval.last = interval.first + reader_.varint_up_to(counter_max - interval.first);
+      // Only timed boots form ranges that do not start at 0; others would be listed one by one.
+      const bool valid =
+          !interval.closed() || (interval.since < actor.boot &&
+                                 (interval.since == 0 || actor.boot >= cluster::timed_boot_min));
       if (!reader_.ok() || !valid) return false;
       cell_.push_back(interval);
     }

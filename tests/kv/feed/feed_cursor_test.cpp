@@ -1,6 +1,7 @@
 #include "kv/feed/feed_cursor.hpp"
 
 #include "base/random.hpp"
+#include "cluster/state/boot_numbers.hpp"
 #include "kv/scan/cursor_seal.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
@@ -106,8 +107,11 @@ std::optional<DotSet> random_arc_clock(Random& random) {
     const std::uint64_t first = random.one_in(3) ? 1 + random.below(50) : 1;
     const std::uint64_t last =
         random.one_in(8) ? counter_max - random.below(2) : first + random.below(3);
+    const Actor timed{actor.node, cluster::timed_boot_min + 1000 * actor.boot};
     if (random.one_in(8))
       dots.add_closed(actor);
+    else if (random.one_in(8))
+      dots.add(Interval{timed, 0, counter_max, timed.boot - 500});
     else
       dots.add(Interval{actor, first, last});
   }

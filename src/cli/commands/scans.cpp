@@ -69,17 +69,19 @@ int for_each_key(const ScanArguments& scan, bool values,
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met")
-        say("hint: --partial lists what there is; keys may be missing");
+        say("hint: --partial returns the available keys; some may be missing");
       return code;
     }
     const Json page = Json::parse(answer->body, nullptr, false);
     if (!page.is_object() || !page.contains("items")) {
-      say_error("the node's answer was not understood: is it a newer Ouro, or another server?", "");
+      say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
     }
     if (page.value("partial", false) && !warned) {
-      say_error("too few nodes answer for some keys: they may be missing, and deleted ones be here",
-                "");
+      say_error(
+          "partial result: too few replicas responded, so keys may be missing and deleted keys may "
+          "appear",
+          "");
       warned = true;
     }
     for (const Json& item : page.at("items")) {
@@ -94,13 +96,13 @@ int for_each_key(const ScanArguments& scan, bool values,
 
 void add_range(CLI::App& command, ScanArguments& arguments) {
   command.add_option("BUCKET", arguments.bucket)->required();
-  command.add_option("--prefix", arguments.prefix, "Only keys that begin with this");
-  command.add_option("--start", arguments.start, "Only this key and those after it");
-  command.add_option("--end", arguments.end, "Only keys before this one");
-  command.add_option("--limit", arguments.limit, "So many keys at most")
+  command.add_option("--prefix", arguments.prefix, "Only keys with this prefix");
+  command.add_option("--start", arguments.start, "Start of the key range (inclusive)");
+  command.add_option("--end", arguments.end, "End of the key range (exclusive)");
+  command.add_option("--limit", arguments.limit, "Maximum number of keys")
       ->check(CLI::PositiveNumber);
   command.add_flag("--partial", arguments.partial,
-                   "What there is, where too few nodes answer: keys may be missing");
+                   "Return partial results if too few replicas respond; keys may be missing");
 }
 
 void add_scans(CLI::App& app, Chosen& chosen) {
@@ -108,8 +110,9 @@ void add_scans(CLI::App& app, Chosen& chosen) {
   CLI::App& list = add_command(app, "scan", "List the keys of a bucket",
                                "  ouro scan cities --prefix l\n  ouro scan cities --values --json");
   add_range(list, *arguments);
-  list.add_flag("--values", arguments->values, "With their values");
-  list.add_flag("--reverse", arguments->reverse, "The last first, where keys are in order");
+  list.add_flag("--values", arguments->values, "Include values");
+  list.add_flag("--reverse", arguments->reverse,
+                "Scan in descending order, if the keys are ordered");
   add_reach(list, arguments->reach);
   on_chosen(list, chosen, [arguments] { return scan(*arguments); });
 }

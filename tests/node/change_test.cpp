@@ -235,6 +235,7 @@ TEST_CASE("a node that was down while the arcs were doubled follows, and arcs mo
   Cluster c(3);
   c.fill(60);
   c.cluster.kill(n3);
+  c.cluster.scheduler().run_for(3s);  // it may have been the leader
   REQUIRE(c.cluster.carry_out(n1, cluster::DoubleArcs{32}, 10s).has_value());
   for (int i = 60; i < 120; ++i) REQUIRE(c.put(n1, "k" + std::to_string(i), "v"));
   c.cluster.start(n3);

@@ -15,8 +15,8 @@ using namespace std::chrono_literals;
 constexpr NodeId n1{1}, n2{2}, n3{3};
 
 struct Repaired {
-  explicit Repaired(std::uint64_t seed, unsigned nodes = 3)
-      : cluster(seed, SimClusterOptions{nodes, std::min(nodes, 3u), 1, 16}) {
+  explicit Repaired(std::uint64_t seed, unsigned nodes = 3, bool level_1 = false)
+      : cluster(seed, {.nodes = nodes, .n = std::min(nodes, 3u), .founded_at_level_1 = level_1}) {
     REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == nodes; }));
     put("k", "v");
     cluster.scheduler().run_for(1s);  // the answer does not wait for the last replica
@@ -53,8 +53,10 @@ struct Repaired {
 };
 
 TEST_CASE("a node whose metadata was repaired gets it from the others, and votes again") {
-  for (const NodeId node : {n1, n2, n3}) {  // one of them leads
-    Repaired t(to_integer(node));
+  for (unsigned round = 0; round < 6; ++round) {
+    const NodeId node{1 + round % 3};  // one of them leads
+    const bool counted_boots = round < 3;
+    Repaired t(to_integer(node), 3, counted_boots);
     t.cluster.kill(node);
     t.repair(node);
     // The log contradicts itself: once such a node had to be replaced.
@@ -75,7 +77,7 @@ TEST_CASE("a node whose metadata was repaired gets it from the others, and votes
     t.cluster.kill(node);
     t.cluster.start(node);
     REQUIRE(t.cluster.wait(60s, [&] { return t.cluster.ready(node); }));
-    CHECK(t.cluster.state(node)->members.at(node).boot < 2 * 65'536);
+    if (counted_boots) CHECK(t.cluster.state(node)->members.at(node).boot < 2 * 65'536);
   }
 }
 

@@ -79,7 +79,7 @@ class Exporter {
       : arguments_(arguments),
         file_(file),
         batch_(arguments.reach, client),
-        progress_("exports keys of " + arguments.bucket, 0) {}
+        progress_("exporting keys of " + arguments.bucket, 0) {}
 
   bool add(const Json& item) {
     Json operation{{"op", "get"}, {"bucket", arguments_.bucket}};
@@ -137,7 +137,7 @@ class Exporter {
     const bool several = status == 300;
     if (status != 200 && !several) {
       say_error("a key could not be read: " + result.value("detail", result.value("code", "?")),
-                "what is there is not whole: export it again");
+                "the export is incomplete: run it again");
       batch_.code = unavailable;
       return false;
     }
@@ -171,9 +171,10 @@ int export_bucket(const CopyArguments& arguments) {
   if (!written) say_error("cannot write to " + arguments.file, "is the disk full?");
   if (!written) code = failed;
   if (exporter.contested > 0)
-    say(fmt::format("{} keys have concurrent values; the newest of each was written",
+    say(fmt::format("keys with concurrent values: {}; only the newest value of each was exported",
                     exporter.contested));
-  if (code == done) say(fmt::format("exported {} keys", exporter.written));
+  if (code == done)
+    say(fmt::format("exported {} key{}", exporter.written, exporter.written == 1 ? "" : "s"));
   return code;
 }
 
@@ -200,8 +201,8 @@ bool store(Batch& batch, const CopyArguments& arguments, Imported& count) {
       else if (tries < tries_max && result.value("retryable", false))
         batch.add(batch.sent().at(i), 0);
       else if (count.refused++ == 0)
-        say_error("a key was refused: " + result.value("detail", result.value("code", "no reason")),
-                  "");
+        say_error(
+            "a key was rejected: " + result.value("detail", result.value("code", "no reason")), "");
     }
   }
   return true;
@@ -219,15 +220,16 @@ int import_keys(const CopyArguments& arguments) {
   }
   Batch batch(arguments.reach, *client);
   Imported count;
-  Progress progress("imports keys", 0);
+  Progress progress("importing keys", 0);
   std::uint64_t number = 0;
   for (std::string line; std::getline(in, line);) {
     ++number;
     if (line.empty()) continue;
     const ImportedLine read = imported_line(line, arguments.bucket, std::time(nullptr));
     if (read.kind == ImportedLine::Kind::none) {
-      say_error(fmt::format("line {} is no exported key", number),
-                "a line is {\"bucket\":..,\"key\":..,\"value\":..}; nothing after it was read");
+      say_error(fmt::format("line {}: not a valid export record", number),
+                "expected {\"bucket\":..,\"key\":..,\"value\":..}; \"bucket\" is optional with "
+                "--bucket. Later lines were not read");
       store(batch, arguments, count);
       return failed;
     }
@@ -240,9 +242,9 @@ int import_keys(const CopyArguments& arguments) {
     progress.set(count.stored);
   }
   if (!store(batch, arguments, count)) return batch.code;
-  std::string told =
-      fmt::format("{} {} keys", arguments.dry_run ? "would import" : "imported", count.stored);
-  if (count.expired > 0) told += fmt::format(", the time of {} is over", count.expired);
+  std::string told = fmt::format("{} {} key{}", arguments.dry_run ? "would import" : "imported",
+                                 count.stored, count.stored == 1 ? "" : "s");
+  if (count.expired > 0) told += fmt::format(", {} skipped as expired", count.expired);
   if (count.refused > 0) told += fmt::format(", {} were refused", count.refused);
   say(told);
   return count.refused == 0 ? done : failed;
@@ -286,20 +288,21 @@ ImportedLine imported_line(const std::string& line, const std::string& bucket, s
 
 void add_copies(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<CopyArguments>();
-  CLI::App& out = add_command(app, "export", "Write the keys of a bucket as lines of JSON",
+  CLI::App& out = add_command(app, "export", "Export a bucket as newline-delimited JSON",
                               "  ouro export cities --file cities.ndjson");
   add_range(out, *arguments);
-  out.add_option("--file", arguments->file, "Where to; - for standard output")
+  out.add_option("--file", arguments->file, "Output file; - for standard output")
       ->capture_default_str();
   add_nodes(out, arguments->reach);
   on_chosen(out, chosen, [arguments] { return export_bucket(*arguments); });
 
   CLI::App& in =
-      add_command(app, "import", "Store keys from lines of JSON, as export writes them",
+      add_command(app, "import", "Import keys from newline-delimited JSON, as written by export",
                   "  ouro import cities.ndjson\n  ouro import cities.ndjson --bucket towns");
-  in.add_option("FILE", arguments->file, "Or - for standard input")->required();
-  in.add_option("--bucket", arguments->bucket, "Into this one, whatever the lines say");
-  in.add_flag("--dry-run", arguments->dry_run, "Only read the file");
+  in.add_option("FILE", arguments->file, "Input file; - for standard input")->required();
+  in.add_option("--bucket", arguments->bucket,
+                "Import into this bucket instead of the one named in each line");
+  in.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
   add_nodes(in, arguments->reach);
   on_chosen(in, chosen, [arguments] { return import_keys(*arguments); });
 }

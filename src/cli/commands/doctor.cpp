@@ -40,7 +40,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
   if (!answer || !answer->ok()) {
     findings.push_back({Grade::problem,
                         "no node answers: " + (answer ? answer->detail : answer.error().message),
-                        "start one, or name another with --node"});
+                        "start a node, or pass --node to connect to another"});
     return;
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
@@ -92,7 +92,7 @@ void look_at_disk(const std::string& directory, Findings& findings) {
     findings.push_back({Grade::fine, what});
   else
     findings.push_back(
-        {Grade::warning, what, "writes wait for it: use a faster disk for --data-dir"});
+        {Grade::warning, what, "slow syncs delay writes: use a faster disk for --data-dir"});
 }
 
 int doctor(const DoctorArguments& arguments) {
@@ -133,7 +133,8 @@ int bundle(const DoctorArguments& arguments) {
   }
   end_tar(archive);
   if (answered == 0) {
-    say_error("no node answers, so there is nothing to put together", "--node names another one");
+    say_error("cannot collect diagnostics: no node responded",
+              "pass --node to connect to another node");
     return unavailable;
   }
   net::PosixFileSystem files;
@@ -148,22 +149,22 @@ int bundle(const DoctorArguments& arguments) {
 
 void add_doctor(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App& command = add_command(app, "doctor", "Say what is wrong, and what mends it",
+  CLI::App& command = add_command(app, "doctor", "Diagnose problems and suggest fixes",
                                   "  ouro doctor\n  ouro doctor --data-dir /var/lib/ouro");
-  command.add_option("--data-dir", arguments->directory, "Look at this machine's disk too")
+  command.add_option("--data-dir", arguments->directory, "Also check this local data directory")
       ->type_name("DIR");
   add_nodes(command, arguments->reach);
-  command.add_flag("--json", arguments->reach.json, "As JSON");
+  command.add_flag("--json", arguments->reach.json, "Print JSON");
   on_chosen(command, chosen, [arguments] { return doctor(*arguments); });
 }
 
 void add_bundle(CLI::App& debug, Chosen& chosen) {
   const auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App& command = add_command(debug, "bundle", "Put all that tells of a cluster into one file",
+  CLI::App& command = add_command(debug, "bundle", "Collect cluster diagnostics into one archive",
                                   "  ouro debug bundle --file report.tar");
   command.add_option("--file", arguments->file)->capture_default_str();
   command.add_flag("--with-keys", arguments->with_keys,
-                   "Also what names keys: slow requests, hot keys");
+                   "Include diagnostics that contain key names: slow requests, hot keys");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return bundle(*arguments); });
 }

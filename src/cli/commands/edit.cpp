@@ -79,7 +79,8 @@ int edit(const EditArguments& arguments) {
   const std::string before = absent ? std::string() : found->body;
   std::optional<std::string> after = edited(before);
   if (!after) {
-    say_error("the editor failed, so nothing was stored", "EDITOR names another one");
+    say_error("the editor failed, so nothing was stored",
+              "set VISUAL or EDITOR to use another editor");
     return failed;
   }
   if (*after == before) {
@@ -131,7 +132,7 @@ int resolve(const EditArguments& arguments) {
                    values.at(0).value("content_type", ""));
   }
   if (choice < 1 || choice > static_cast<int>(values.size())) {
-    say_error("nothing was changed", fmt::format("--take names one of 1 to {}", values.size()));
+    say_error("nothing was changed", fmt::format("--take must be between 1 and {}", values.size()));
     return conflict;
   }
   const Json& chosen = values[static_cast<std::size_t>(choice) - 1];
@@ -148,7 +149,7 @@ void add_name(CLI::App& command, EditArguments& arguments) {
 
 void add_edit(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<EditArguments>();
-  CLI::App& change = add_command(app, "edit", "Change a value in your editor (VISUAL, EDITOR)",
+  CLI::App& change = add_command(app, "edit", "Edit a value in your editor (VISUAL, EDITOR)",
                                  "  ouro edit cities lisbon");
   add_name(change, *arguments);
   on_chosen(change, chosen, [arguments] { return edit(*arguments); });
@@ -156,7 +157,8 @@ void add_edit(CLI::App& app, Chosen& chosen) {
       add_command(app, "resolve", "Choose one of a key's concurrent values, or merge them",
                   "  ouro resolve cities lisbon\n  ouro resolve cities lisbon --take 1");
   add_name(settle, *arguments);
-  settle.add_option("--take", arguments->take, "Keep this one, and do not ask");
+  settle.add_option("--take", arguments->take,
+                    "Keep the value with this number, without prompting");
   on_chosen(settle, chosen, [arguments] { return resolve(*arguments); });
 }
 

@@ -175,7 +175,7 @@ void Control::adopt_founding(std::uint64_t founding) {
 Task<void> Control::announce_founding() {
   // Renaming cannot fail, and a lost write is made up for from the log or by the next probe.
   static_cast<void>(co_await parts_.world.start_peers(peer_identity_of(parts_.identity)));
-  co_await commit_meta(cluster::founding_update(system_table, parts_.identity.founding));
+  co_await commit_meta(cluster::founding_update(system_table, parts_.identity));
 }
 
 void Control::serve(kv::TransferHomes& homes) {

@@ -124,11 +124,7 @@ Task<Status> register_through(Loop& loop, std::vector<PeerAddress> members,
 
 Result<cluster::Identity> resume_identity(World& world, Storage& storage,
                                           const NodeConfig& config) {
-  const auto stored = cluster::read_identity(*storage.meta, system_table);
-  if (!stored) return stored.error();
-  // A cluster has a founding id from feature level 2 on, which timed boot numbers need.
-  std::optional<std::uint64_t> wall;
-  if (*stored && (*stored)->founding != 0) wall = world.control().clock().wall();
+  const WallTime wall = world.control().clock().wall();
   const std::uint64_t cluster = config.founding ? config.founding->cluster : 0;
   const auto identity = cluster::begin_run(*storage.meta, system_table, cluster, config.self, wall);
   if (!identity) return identity.error();

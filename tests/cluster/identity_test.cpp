@@ -56,6 +56,22 @@ TEST_CASE("every run that asks to be let in has a boot number of its own") {
   }
 }
 
+TEST_CASE("a founding id moves the identity to a format that release 0.1.0 rejects") {
+  sim::FileSystem disk(1);
+  settle(disk);
+  Database meta(disk);
+  const auto format = [&] { return (*meta.db->get(system, "identity"))->view().front(); };
+  Identity identity = *begin_run(*meta.db, system, us.cluster, us.node);
+  CHECK(format() == 2);
+  identity.founding = 9;
+  REQUIRE(meta.db->commit_sync(founding_update(system, identity), engine::Durability::disk));
+  const Result<Identity> next = begin_run(*meta.db, system, us.cluster, us.node);
+  REQUIRE(next.has_value());
+  CHECK(next->founding == 9);
+  CHECK(next->boot == 2);
+  CHECK(format() == 3);
+}
+
 TEST_CASE("a directory belongs to one node for ever") {
   sim::FileSystem disk(1);
   settle(disk);

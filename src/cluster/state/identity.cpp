@@ -13,6 +13,8 @@ namespace ouro::cluster {
 namespace {
 
 constexpr std::uint8_t identity_format = 2;
+/// Adds the founding id. Release 0.1.0 rejects it, and so cannot run in a cluster that has one.
+constexpr std::uint8_t founded_identity_format = 3;
 constexpr std::uint8_t contacts_format = 1;
 constexpr std::uint8_t boots_format = 1;
 constexpr std::size_t contacts_max = 10'000;
@@ -21,28 +23,29 @@ const std::string contacts_key = "contacts";
 const std::string boots_key = "boots";
 const std::string joining_key = "joining";
 const std::string refused_key = "refused";
-const std::string founding_key = "founding";
 // In the clocks table of the data database, whose other keys begin with other letters.
 const std::string mark_key = "instance";
 
 std::string encode(const Identity& identity) {
   std::string bytes;
-  put_fixed(bytes, identity_format);
+  put_fixed(bytes, identity.founding != 0 ? founded_identity_format : identity_format);
   put_fixed(bytes, identity.cluster);
   put_fixed(bytes, identity.hash_seed);
   put_fixed(bytes, to_integer(identity.node));
   put_fixed(bytes, identity.instance);
   put_fixed(bytes, identity.boot);
+  if (identity.founding != 0) put_fixed(bytes, identity.founding);
   return bytes;
 }
 
 Result<Identity> decode(std::string_view bytes) {
   Reader reader(bytes);
   const auto version = reader.fixed<std::uint8_t>();
-  if (reader.ok() && version != identity_format)
+  if (reader.ok() && version != identity_format && version != founded_identity_format)
     return Error{ErrorCode::unsupported,
                  "the data directory's identity has format " + std::to_string(version) +
-                     " and this build reads " + std::to_string(identity_format) +
+                     " and this build reads " + std::to_string(identity_format) + " and " +
+                     std::to_string(founded_identity_format) +
                      ": start the ouro that made it, or choose another --data-dir"};
   Identity identity;
   identity.cluster = reader.fixed<std::uint64_t>();
@@ -50,6 +53,7 @@ Result<Identity> decode(std::string_view bytes) {
   identity.node = NodeId(reader.fixed<std::uint32_t>());
   identity.instance = reader.fixed<std::uint64_t>();
   identity.boot = reader.fixed<std::uint32_t>();
+  if (version == founded_identity_format) identity.founding = reader.fixed<std::uint64_t>();
   if (!reader.finished())
     return Error{ErrorCode::corruption, "the data directory's identity record is damaged"};
   return identity;
@@ -111,16 +115,8 @@ Result<std::optional<Identity>> read_identity(engine::Db& meta, engine::TableId 
   const auto stored = meta.get(system, identity_key);
   if (!stored) return stored.error();
   if (!*stored) return std::optional<Identity>();
-  Result<Identity> identity = decode((*stored)->view());
+  const Result<Identity> identity = decode((*stored)->view());
   if (!identity) return identity.error();
-  const auto founding = meta.get(system, founding_key);
-  if (!founding) return founding.error();
-  if (*founding) {
-    Reader reader((*founding)->view());
-    identity->founding = reader.fixed<std::uint64_t>();
-    if (!reader.finished())
-      return Error{ErrorCode::corruption, "the data directory's founding id is corrupt"};
-  }
   return std::optional(*identity);
 }
 
@@ -131,11 +127,7 @@ Status write_identity(engine::Db& meta, engine::TableId system, const Identity& 
     return Error{ErrorCode::exists,
                  "the data directory belongs to a node already: choose another "
                  "--data-dir"};
-  engine::Batch batch;
-  if (identity.founding != 0) batch = founding_update(system, identity.founding);
-  batch.put(system, identity_key, encode(identity));
-  const auto committed = meta.commit_sync(std::move(batch), engine::Durability::disk);
-  return committed ? Status() : Status(committed.error());
+  return put(meta, system, identity_key, encode(identity));
 }
 
 Result<Boot> begin_joining(engine::Db& meta, engine::TableId system) {
@@ -196,11 +188,9 @@ engine::Batch refusal(engine::TableId system, std::string why) {
   return batch;
 }
 
-engine::Batch founding_update(engine::TableId system, std::uint64_t founding) {
-  std::string bytes;
-  put_fixed(bytes, founding);
+engine::Batch founding_update(engine::TableId system, const Identity& identity) {
   engine::Batch batch;
-  batch.put(system, founding_key, std::move(bytes));
+  batch.put(system, identity_key, encode(identity));
   return batch;
 }
 

@@ -53,7 +53,7 @@ engine::Batch refusal(engine::TableId system, std::string why);
 Status forget_refusal(engine::Db& meta, engine::TableId system);
 
 /// What to commit when a node learns the founding id that its cluster got after it was founded.
-engine::Batch founding_update(engine::TableId system, std::uint64_t founding);
+engine::Batch founding_update(engine::TableId system, const Identity& identity);
 
 /// Leaves out the next `count` boot numbers: some run may have had them of which this directory
 /// knows nothing any more.

@@ -21,6 +21,8 @@ enum class FoundingMode : std::uint8_t { majority, all_founders, bootstrap_expec
 struct ClusterShape {
   unsigned nodes = 1;
   FoundingMode mode = FoundingMode::majority;
+  /// A wipe hits a majority while all other nodes are down. Chance alone seldom arranges that.
+  bool hides_survivors = false;
 };
 
 SimClusterOptions options_for(ClusterShape shape) {
@@ -153,11 +155,13 @@ class DirectoryFaultRun {
 
   void wipe_directories() {
     std::set<NodeId> wiped;
-    const std::size_t count = 1 + random_.below(shape_.nodes);
+    const std::size_t count = shape_.hides_survivors
+                                  ? shape_.nodes / 2 + 1 + random_.below((shape_.nodes - 1) / 2)
+                                  : 1 + random_.below(shape_.nodes);
     while (wiped.size() < count) wiped.insert(any_of(cluster_.nodes()));
     lose(wiped);
     std::set<NodeId> down;
-    const bool all_down = random_.one_in(2);
+    const bool all_down = shape_.hides_survivors || random_.one_in(2);
     for (const NodeId machine : members_)
       if (all_down || random_.one_in(3)) down.insert(machine);
     for (const NodeId machine : down) cluster_.kill(machine);
@@ -380,6 +384,8 @@ DirectoryFaultResult run_directory_fault(std::uint64_t seed) {
   if (result.fault == DirectoryFault::removed) shape.nodes = std::max(shape.nodes, 2U);
   if (random.one_in(3)) shape.mode = FoundingMode::all_founders;
   if (random.one_in(6)) shape.mode = FoundingMode::bootstrap_expect;
+  shape.hides_survivors = result.fault == DirectoryFault::wipe && random.one_in(3);
+  if (shape.hides_survivors) shape.nodes = std::max(shape.nodes, 3U);
   result.steps.push_back(std::to_string(shape.nodes) + " nodes, founding mode " +
                          std::to_string(static_cast<int>(shape.mode)));
   try {

@@ -164,9 +164,6 @@ class Rules {
           fmt::format("{} takes no writes: {}", node.name, node.storage_problem),
           node.storage_remedy.empty() ? fmt::format("ouro node logs {} --level warn", node.name)
                                       : node.storage_remedy);
-    if (!node.corruption.empty())
-      say(Severity::critical, "storage_corrupt", fmt::format("{}: {}", node.name, node.corruption),
-          node.corruption_remedy);
     if (node.disk_free >= disk_low) return;
     const bool urgent = node.disk_free < disk_nearly_full;
     say(urgent ? Severity::critical : Severity::warning, "disk_low",
@@ -182,9 +179,10 @@ class Rules {
     const Duration off = std::chrono::abs(ahead);
     if (off < clock_off) return;
     say(Severity::warning, "clock_skew",
-        fmt::format("the clock of {} is {:.1f} s {}: \"last write wins\" and expiry go by it",
-                    node.name, std::chrono::duration<double>(off).count(),
-                    ahead > 0ns ? "ahead" : "behind"),
+        fmt::format(
+            "the clock of {} is {:.1f} s {}: expiry and dates need a majority of correct clocks",
+            node.name, std::chrono::duration<double>(off).count(),
+            ahead > 0ns ? "ahead" : "behind"),
         "timedatectl set-ntp true");
   }
 

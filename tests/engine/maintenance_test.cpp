@@ -142,8 +142,10 @@ TEST_CASE("a suspension fails queued commits if asked to, and at shutdown",
     std::optional<ErrorCode> code;
     Batch batch;
     batch.put(0, "k", "v");
-    REQUIRE(t.db->commit(std::move(batch), Durability::disk,
-                         [&](const Result<Sequence>& done) { code = done.error().code; }));
+    const auto queued =
+        t.db->commit(std::move(batch), Durability::disk,
+                     [&](const Result<Sequence>& done) { code = done.error().code; });
+    REQUIRE(queued);
     t.db.lane.run_all();
     CHECK(code.has_value() == !keep);
     CHECK(code_of(t.db.put(0, "other", "v")) == ErrorCode::no_space);
@@ -247,7 +249,8 @@ TEST_CASE("a scan that skips many dead entries has them removed", "[engine][main
   Managed t(options);
   Batch batch;
   for (int i = 0; i < 2000; ++i) batch.put(0, Managed::key(i), "v");
-  REQUIRE(t.db->commit_sync(std::move(batch), Durability::disk));
+  const auto committed = t.db->commit_sync(std::move(batch), Durability::disk);
+  REQUIRE(committed);
   REQUIRE(t.db->flush_sync());
   CHECK(t.db.content(0).size() == 2000);
   CHECK_FALSE(t.upkeep().take_scan_cleanup_request());
@@ -290,7 +293,8 @@ TEST_CASE("a damaged file that must stay does not stop writes", "[engine][mainte
   for (int i = 0; i < 600; ++i) {
     Batch batch;
     batch.put(0, Managed::key(i % 2 == 0 ? 0 : i + 20), t.noise(200));
-    REQUIRE(t.db->commit(std::move(batch), Durability::disk, {}));
+    const auto queued = t.db->commit(std::move(batch), Durability::disk, {});
+    REQUIRE(queued);
     t.db.lane.run_all();
   }
   CHECK(t.db.get(0, Managed::key(10)).starts_with("corruption"));

@@ -26,7 +26,7 @@ TEST_CASE("no mistake with a data directory loses a write that had a copy", "[di
     if (result.problems.empty()) continue;
     ++failed;
     INFO("replay with OURO_SIM_SEED=" << seed << ": " << result.problems.front());
-    CHECK(result.problems.size() == 0);
+    CHECK(result.problems.empty());
   }
   // The runs would prove nothing if the cluster acknowledged nothing.
   CHECK(checked >= 5 * count);

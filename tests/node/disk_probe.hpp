@@ -25,7 +25,7 @@ struct DiskProbe {
     const auto names = disk().list(directory);
     REQUIRE(names);
     for (const std::string& name : *names)
-      if (name.ends_with(suffix)) paths.push_back(directory + "/" + name);
+      if (name.ends_with(suffix)) paths.push_back((directory + "/").append(name));
     return paths;
   }
 

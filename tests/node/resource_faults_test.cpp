@@ -123,8 +123,12 @@ double run_with_faults(std::uint64_t seed) {
     for (int i = 0; i < 4; ++i)
       CHECK(accepts_write_on_all_replicas(cluster, node, std::to_string(4 * to_integer(node) + i)));
   CHECK(workload.acknowledged() > 0);
-  REQUIRE(workload.verify() == std::vector<std::string>());
-  CHECK(workload.verify_disks() == std::vector<std::string>());
+  const std::vector<std::string> read_problems = workload.verify();
+  CAPTURE(read_problems);
+  REQUIRE(read_problems.empty());
+  const std::vector<std::string> disk_problems = workload.verify_disks();
+  CAPTURE(disk_problems);
+  CHECK(disk_problems.empty());
   // What the recovery left on disk must also open.
   for (const NodeId node : cluster.nodes())
     if (!cluster.running(node)) cluster.start(node);

@@ -17,7 +17,7 @@ void remove_files_below(FileSystem& disk, const std::string& directory) {
   const auto names = disk.list(directory);
   check(names.has_value());
   for (const std::string& name : *names) {
-    const std::string path = directory + "/" + name;
+    const std::string path = (directory + "/").append(name);
     if (disk.list(path))
       remove_files_below(disk, path);
     else
@@ -30,7 +30,7 @@ void copy_files_below(FileSystem& from, FileSystem& to, const std::string& direc
   const auto names = from.list(directory);
   check(names.has_value());
   for (const std::string& name : *names) {
-    const std::string path = directory + "/" + name;
+    const std::string path = (directory + "/").append(name);
     if (const auto bytes = from.read_file(path)) {
       const auto file = to.create(path);
       check(file && (*file)->append(*bytes) && (*file)->sync());
@@ -75,7 +75,7 @@ Status RestoreFaults::recover(const std::vector<NodeId>& machines, bool from_bac
   Status status;
   const auto recover_one = [&](engine::Db& meta) -> Status {
     if (from_backup)
-      if (const Status accepted = accept_backup(meta); !accepted) return accepted;
+      if (Status accepted = accept_backup(meta); !accepted) return accepted;
     if (leader) return wait_for(meta, *leader, !from_backup);
     const Result<Takeover> taken = take_over(meta, random_.next() | 1, from_backup);
     if (!taken) return taken.error();

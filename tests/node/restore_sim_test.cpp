@@ -244,7 +244,9 @@ void run_seeds(unsigned nodes_min, void (Run::*fault)()) {
     INFO("replay with OURO_SIM_SEED=" << seed);
     Run run(seed, nodes_min);
     (run.*fault)();
-    CHECK(run.finish() == std::vector<std::string>());
+    const std::vector<std::string> problems = run.finish();
+    CAPTURE(problems);
+    CHECK(problems.empty());
     probes += run.probes_read();
   }
   // The runs would prove little if the cluster rejected the probes.

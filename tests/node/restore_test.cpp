@@ -21,7 +21,9 @@ struct Bench {
 
   void require_health() {
     cluster.wait(60s, [&] { return faults.unhealthy().empty(); });
-    REQUIRE(faults.unhealthy() == "");
+    const std::string problem = faults.unhealthy();
+    CAPTURE(problem);
+    REQUIRE(problem.empty());
   }
   template <class Answer>
   Answer done(Task<std::optional<kv::Outcome<Answer>>> task) {

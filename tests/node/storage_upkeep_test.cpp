@@ -317,7 +317,8 @@ TEST_CASE("a repaired node starts even if its engine rejects writes at first", "
     for (int i = 0; i < 30; ++i) {
       engine::Batch batch;
       batch.remove(kv::names_table, "x");
-      REQUIRE(db.commit_sync(std::move(batch), engine::Durability::disk));
+      const auto committed = db.commit_sync(std::move(batch), engine::Durability::disk);
+      REQUIRE(committed);
       REQUIRE(db.flush_sync());
     }
   });

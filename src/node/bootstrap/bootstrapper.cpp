@@ -82,7 +82,7 @@ Status Bootstrapper::claim_directory() {
   const std::uint64_t settings_hash = hash_founding_settings(parts_.config);
   if (record_.settings_hash != settings_hash)
     record_ = {record_.instance, settings_hash, {}, {}, {}, false, record_.admission_requested};
-  if (const Status written = write_founding_record(*parts_.storage.meta, record_); !written)
+  if (Status written = write_founding_record(*parts_.storage.meta, record_); !written)
     return written;
   return cluster::write_claim(*parts_.storage.data, kv::clocks_table, record_.instance);
 }

@@ -10,16 +10,16 @@ namespace ouro::raft {
 
 using namespace std::chrono_literals;
 
-void History::apply(Index, Term, std::string_view command) { commands_.emplace_back(command); }
+void GroupHistory::apply(Index, Term, std::string_view command) { commands_.emplace_back(command); }
 
-std::string History::snapshot() {
+std::string GroupHistory::snapshot() {
   std::string bytes;
   put_varint(bytes, commands_.size());
   for (const std::string& command : commands_) put_sized(bytes, command);
   return bytes;
 }
 
-Status History::restore(std::string_view snapshot, Index) {
+Status GroupHistory::restore(std::string_view snapshot, Index) {
   Reader reader(snapshot);
   commands_.clear();
   for (std::uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
@@ -29,7 +29,7 @@ Status History::restore(std::string_view snapshot, Index) {
   return {};
 }
 
-bool History::knows(const std::string& command) const {
+bool GroupHistory::knows(const std::string& command) const {
   return std::find(commands_.begin(), commands_.end(), command) != commands_.end();
 }
 
@@ -107,7 +107,7 @@ void SimGroups::start(NodeId node) {
   world.start_now({7, node, host.machine->boots()});
   Loop& loop = world.control();
   host.db = open_db(node, world);
-  host.history = std::make_unique<History>();
+  host.history = std::make_unique<GroupHistory>();
   host.group = std::make_unique<Group>(
       Group::Parts{*host.db, engine::TableId{1}, loop, node, *host.history}, options_);
   Initial initial;
@@ -115,7 +115,7 @@ void SimGroups::start(NodeId node) {
   if (to_integer(node) <= founders_) {
     Members members;
     for (unsigned i = 1; i <= founders_; ++i) members.voters.push_back(NodeId{i});
-    initial.foundation = Initial::Foundation{members, History().snapshot()};
+    initial.foundation = Initial::Foundation{members, GroupHistory().snapshot()};
   }
   if (const Status opened = host.group->open(initial); !opened)
     throw std::runtime_error(to_string(opened.error()));

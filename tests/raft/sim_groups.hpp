@@ -17,7 +17,7 @@
 namespace ouro::raft {
 
 /// A state machine that keeps every command it was given, in order.
-class History final : public StateMachine {
+class GroupHistory final : public StateMachine {
  public:
   void apply(Index index, Term term, std::string_view command) override;
   std::string snapshot() override;
@@ -52,7 +52,7 @@ class SimGroups final : public sim::Victims {
   const std::vector<NodeId>& nodes() const { return ids_; }
   bool running(NodeId node) { return hosts_.at(node).group != nullptr; }
   Group& group(NodeId node) { return *hosts_.at(node).group; }
-  History& history(NodeId node) { return *hosts_.at(node).history; }
+  GroupHistory& history(NodeId node) { return *hosts_.at(node).history; }
   engine::Db& db(NodeId node) { return *hosts_.at(node).db; }
 
   /// Steps until some running node leads, at most 30 s; no_node if none does.
@@ -78,7 +78,7 @@ class SimGroups final : public sim::Victims {
   struct Host {
     std::unique_ptr<sim::Machine> machine;
     std::unique_ptr<Lane> commit_lane, other_lane;
-    std::unique_ptr<History> history;
+    std::unique_ptr<GroupHistory> history;
     std::unique_ptr<Handler> handler;
     std::unique_ptr<Group> group;
     std::unique_ptr<engine::Db> db;

@@ -42,6 +42,8 @@ TEST_CASE("lines of the log are told as they were written, from the level that i
   CHECK(worst["lines"] == json::parse(R"([{"number":2,"at":"1970-01-01T00:00:02.000Z",
       "level":"warn","text":"msg=\"n3 is taken for dead\" event=dead"}])"));
   CHECK(json::parse(log_json(log, {"log", {{"lines", "1"}}}))["lines"][0]["number"] == 2);
+  CHECK(json::parse(log_json(log, {"log", {{"lines", "1"}}}))["truncated"] == true);
+  CHECK(all["truncated"] == false);
 }
 
 }  // namespace

@@ -113,6 +113,21 @@ TEST_CASE("a member is shown with status, seat, address and how it looks from he
   CHECK(document["audit"].back()["at"] == "1970-01-01T00:00:01.000Z");
 }
 
+TEST_CASE("the audit and the buckets of an outage say when they were cut") {
+  State state = three_founders();
+  const auto buckets_cut = [&state] {
+    return Json::parse(outage_json(look_at(state), {}))["by_n"][0]["buckets_truncated"];
+  };
+  state.audit.resize(30);
+  for (int i = 0; i < 100; ++i) state.buckets[std::to_string(i)].properties = state.defaults;
+  CHECK(shown(look_at(state))["audit_truncated"] == false);
+  CHECK(buckets_cut() == false);
+  state.audit.resize(31);
+  state.buckets["another"].properties = state.defaults;
+  CHECK(shown(look_at(state))["audit_truncated"] == true);
+  CHECK(buckets_cut() == true);
+}
+
 TEST_CASE("the metadata group is shown by names, and no leader as null") {
   ClusterLook look = look_at(three_founders());
   CHECK(shown(look)["metadata"]["leader"].is_null());

@@ -131,6 +131,7 @@ Result<std::string> outage_text(std::string_view json) try {
   std::vector<std::vector<std::string>> rows{{"N", "READS", "WRITES", "DATA", "BUCKETS"}};
   for (const Json& of : outage.at("by_n")) {
     std::string buckets = joined(of.at("buckets"));
+    if (of.value("buckets_truncated", false)) buckets += " and more";
     if (of.at("defaults").get<bool>()) buckets = buckets == "-" ? "all" : "all others, " + buckets;
     rows.push_back({std::to_string(of.at("n").get<unsigned>()), arcs_text(of.at("no_reads"), total),
                     arcs_text(of.at("no_writes"), total), arcs_text(of.at("no_replica"), total),

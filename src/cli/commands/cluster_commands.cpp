@@ -185,7 +185,8 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
 std::string next_step(What what) {
   switch (what) {
     case What::lost:
-      return "to move their arcs, run ouro cluster leave or replace, then plan and commit";
+      return "to move their arcs, run ouro cluster leave or replace, then plan and commit; remove "
+             "a node that was still joining with ouro cluster unstage";
     case What::unstage:
       return "ouro cluster status lists the remaining staged changes";
     case What::commit:

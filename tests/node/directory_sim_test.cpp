@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <iostream>
 
-namespace ouro::node {
+namespace ouro::node::directory_sim_test {
 namespace {
 
 TEST_CASE("no mistake with a data directory loses a write that had a copy", "[directories]") {
@@ -33,4 +33,4 @@ TEST_CASE("no mistake with a data directory loses a write that had a copy", "[di
 }
 
 }  // namespace
-}  // namespace ouro::node
+}  // namespace ouro::node::directory_sim_test

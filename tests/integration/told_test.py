@@ -15,7 +15,7 @@ FENCE = re.compile(r"^```.*?^```", re.M | re.S)
 def in_documents(text):
     """What stands after "ouro" in code, a line or a piece of one."""
     for block in FENCE.findall(text):
-        yield from re.findall(r"^\s*(?:\$ )?(?:build/)?ouro ([a-z-].*)", block, re.M)
+        yield from re.findall(r"^\s*(?:\$ )?(?:build/)?ouro ([a-z-].*)", re.sub(r" *\\\n\s*", " ", block), re.M)
     for piece in re.findall(r"`([^`\n]+)`", FENCE.sub("", text)):
         yield from re.findall(r"^(?:build/)?ouro (.*)", piece)
 

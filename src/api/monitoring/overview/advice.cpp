@@ -139,8 +139,8 @@ class Rules {
       say(Severity::warning, "node_lost",
           fmt::format("{} was declared lost and is still a member: remove or replace it",
                       node.name),
-          fmt::format("ouro cluster {} {}", node.status == "staged" ? "unstage" : "leave",
-                      node.name));
+          node.status == "staged" ? fmt::format("ouro cluster unstage {}", node.name)
+                                  : fmt::format("ouro cluster leave {}", node.name));
     } else if (node.silent_for && *node.silent_for >= silent_long) {
       say(Severity::warning, "node_silent",
           fmt::format("{} has been silent for {}: start it again, or have another node take its "

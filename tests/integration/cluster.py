@@ -154,6 +154,15 @@ def run_ouro(*arguments, stdin=b"", timeout=60, **environment):
                           timeout=timeout, env={**os.environ, **environment}, check=False)
 
 
+def has_open_files(pid):
+    """Whether any thread of the process still runs. A zombie has closed its files."""
+    try:
+        return any(stat.read_text().rpartition(") ")[2][0] not in "ZX"
+                   for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    except OSError:  # a thread ended meanwhile
+        return pathlib.Path(f"/proc/{pid}").exists()
+
+
 def wait_until(holds, seconds, what):
     end = time.monotonic() + seconds
     while not holds():
@@ -286,6 +295,7 @@ class Cluster:
         for pid in [*members, self.process.pid]:
             os.kill(pid, signal.SIGKILL)
         self.process.wait(10)
+        wait_until(lambda: not any(map(has_open_files, members)), 30, "the killed nodes release their locks")
         self.process.stdout.close()
         self.process = None
         for node in self.nodes:

@@ -263,7 +263,9 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   t.corrupt_value("7");
   t.start(n1);
   t.pass(5s);
-  CHECK(t.get(n1, "7", 1).starts_with("failed"));
+  CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  REQUIRE(t.first.compact_all());
+  CHECK(t.first.says("/v1/compaction", "is corrupt and was skipped"));
   CHECK(t.wrong(n1, 1) <= 2);
   CHECK(t.first.ask("/readyz").status == 200);
   CHECK(t.first.says("/readyz", "ouro engine repair /data0/data"));

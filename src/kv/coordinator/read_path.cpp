@@ -323,6 +323,8 @@ class Reading {
     if (answer.fetched && answer.fetched->unconfirmed) quorum_.mark_unconfirmed(answer.node);
     if (!answer.fetched) {
       stale_ = stale_ || answer.fetched.error().code == ErrorCode::stale_epoch;
+      if (answer.fetched.error().code == ErrorCode::corruption)
+        corruption_ = answer.fetched.error().message;
       quorum_.add_failure(answer.node);
     } else if (answer.digest_only) {
       quorum_.add_digest(answer.node, answer.fetched->digest, answer.fetched->context);
@@ -359,7 +361,15 @@ class Reading {
   // `why`: too_late or quorum_not_met.
   Failure unmet(Failure (*why)(std::size_t, std::size_t, bool)) const {
     const auto [r, pr] = question_.demands;
-    if (quorum_.answered() < r) return why(quorum_.answered(), r, false);
+    if (quorum_.answered() < r) {
+      Failure too_few = why(quorum_.answered(), r, false);
+      if (!corruption_.empty())
+        too_few.detail =
+            "quorum not met: " + std::to_string(quorum_.answered()) + " of " + std::to_string(r) +
+            " required replicas responded, and a replica's copy is corrupt (see `ouro doctor`): " +
+            corruption_;
+      return too_few;
+    }
     const std::size_t primaries = quorum_.primaries_answered();
     const bool few = primaries < pr;
     Failure failure = why(few ? primaries : quorum_.holders(), pr, false);
@@ -390,6 +400,7 @@ class Reading {
   Duration patience_{};          // until the next is asked too
   Instant witnesses_until_{};
   bool stale_ = false;
+  std::string corruption_;  // as the last replica with a corrupt copy reported it
   bool mismatched_ = false;
 };
 

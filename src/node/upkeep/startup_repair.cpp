@@ -36,6 +36,10 @@ Result<std::unique_ptr<engine::Db>> open_repairing(FileSystem& files,
                                                    const RepairableDatabase& database) {
   Result<std::unique_ptr<engine::Db>> db = database.open();
   const Status sound = db ? database.check(**db) : Status(db.error());
+  if (!db && db.error().code == ErrorCode::no_space)
+    return Error{ErrorCode::no_space,
+                 db.error().message +
+                     ". Starting needs free space to flush the log: free or add disk space"};
   if (sound || !needs_repair(sound.error())) return db;
   if (!database.is_replicated(db ? db->get() : nullptr)) {
     const std::string advice =

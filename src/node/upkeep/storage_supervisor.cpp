@@ -25,7 +25,8 @@ api::StorageIssue write_issue(const engine::Health& health) {
         "check the disk and restart the node; if the disk is broken, use `ouro cluster replace`"};
   if (health.writes == engine::WriteState::disk_full)
     return {cause,
-            "free or add disk space, delete keys or drop a bucket; writes resume automatically"};
+            "free or add disk space, or lower memtable_mib to shrink this reserve; deletes and "
+            "bucket drops work while a quarter of it is free; writes resume automatically"};
   if (health.cause->code == ErrorCode::no_space)
     return {"the disk is full: " + cause, "free or add disk space; writes resume automatically"};
   return {"out of file descriptors: " + cause,

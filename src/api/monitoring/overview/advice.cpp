@@ -127,7 +127,9 @@ class Rules {
   void faults(const NodeSituation& node) {
     for (const NodeFault& fault : node.faults) {
       if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
-      const Severity lasting = fault.blocks_serving ? Severity::critical : Severity::warning;
+      // A node with a corrupt file stays ready, but some of its reads fail.
+      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt";
+      const Severity lasting = critical ? Severity::critical : Severity::warning;
       say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
           fault.fix);
     }

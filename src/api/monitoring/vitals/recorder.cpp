@@ -78,7 +78,8 @@ void Recorder::look_at_storage() {
   if (!vitals_.storage.writes.text.empty()) vitals_.storage_problem = vitals_.storage.writes.text;
   if (const StorageIssue& corruption = vitals_.storage.corruption; !corruption.text.empty())
     vitals_.faults.push_back(
-        {"storage_corrupt", "has corrupt data: " + corruption.text, corruption.remedy});
+        {vitals_.storage.rebuilding > 0 ? "storage_rebuilding" : "storage_corrupt",
+         "has corrupt data: " + corruption.text, corruption.remedy});
 }
 
 void Recorder::note_dropped_hints() {

@@ -43,6 +43,16 @@ std::vector<Seed> places_of(const std::vector<PeerReport>& reports) {
   return places;
 }
 
+void warn_of_predecessor(const cluster::Welcome& welcome, const NodeConfig& config) {
+  for (const PeerAddress& member : welcome.members)
+    if (member.host == config.host && member.port == config.peer_port)
+      spdlog::warn(
+          "msg=\"this node has joined as a new member at the address of an old one; if that "
+          "member's disk was lost, run `ouro cluster lost` and `ouro cluster replace`\" node={} "
+          "old_node={}",
+          to_integer(welcome.node), to_integer(member.node));
+}
+
 }  // namespace
 
 Bootstrapper::Bootstrapper(Parts parts)
@@ -264,16 +274,20 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_joining(std::vector<Seed> members)
     identity->founding = welcome->founding;
     identity->hash_seed = welcome->hash_seed;
     identity->node = welcome->node;
+    warn_of_predecessor(*welcome, parts_.config);
     co_return admit(identity, welcome->members);
   }
   const Error& error = welcome.error();
   if (error.code == ErrorCode::exists)
     co_return Error{error.code, error.message + " (ouro cluster replace)"};
   if (is_refusal(error.code)) co_return error;
+  // A member that has received the request holds it until there is a leader.
+  const bool member_exists = record_.cluster_seen || error.code == ErrorCode::timeout;
   const char* const advice =
-      record_.cluster_seen ? ""
-                           : ". If no cluster exists yet, found a cluster: start all of its N "
-                             "nodes with --bootstrap-expect N, or one of them without --join";
+      member_exists ? ". The cluster may have no metadata leader: start a majority of its voters, "
+                      "or, if they are lost, see `ouro cluster recover --help`"
+                    : ". If no cluster exists yet, found a cluster: start all of its N "
+                      "nodes with --bootstrap-expect N, or one of them without --join";
   log_waiting("no member has admitted this node: " + error.message + advice);
   co_return Outcome();
 }

@@ -89,7 +89,9 @@ FoundingStep step_towards_founding(const NodeConfig& config, const NodeDescripti
   std::set<std::uint64_t> runs;  // a process may respond at several addresses
   for (const PeerReport& report : reports) {
     if (report.peer.is_member() || report.peer.settings_hash != self.settings_hash) {
-      mismatch = "; the node at " + address_text(report.place) + " is configured differently";
+      mismatch = "; the node at " + address_text(report.place) +
+                 " is configured differently: all founders need the same --bootstrap-expect, or "
+                 "the same [cluster] and [[node]] tables";
     } else if (report.peer.phase == NodePhase::joining) {
       return step_with_reason(FoundingAction::wait,
                               "the founder at " + address_text(report.place) +

@@ -34,8 +34,9 @@ std::optional<StopReason> stop_if_superseded(const cluster::Identity& own, std::
     return std::nullopt;
   const std::string text = fmt::format(
       "node {} is registered with boot {} at {}, which this data directory does not know: the "
-      "directory is a copy or was restored. Stop one of the two; a copy must join with an empty "
-      "--data-dir. {}",
+      "directory is a copy or was restored. Start the current directory instead; if that is gone, "
+      "join with an empty --data-dir and replace the node (ouro cluster lost, ouro cluster "
+      "replace). {}",
       to_integer(own.node), record.boot, address_text(record.address), cluster::restore_advice);
   return StopReason{{ErrorCode::denied, text}, true};
 }

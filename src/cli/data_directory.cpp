@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 
@@ -72,6 +73,14 @@ Result<std::vector<std::string>> restrict_data_directory(const std::string& dire
   struct stat status {};
   if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode)) return warnings;
   std::error_code error;
+  const bool is_new = !std::filesystem::exists(directory + "/meta", error);
+  if (is_new && ::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS) != 0 &&
+      errno == EACCES)
+    return Error{
+        ErrorCode::denied,
+        fmt::format("user {0} cannot write to the data directory {1} (owner {2}, mode {3:04o}): "
+                    "run `chown {0} {1}`, or give one of the user's groups write access",
+                    ::geteuid(), directory, status.st_uid, status.st_mode & ALLPERMS)};
   const std::vector<std::filesystem::path> entries = directory_entries(directory, error);
   if (error)
     return Error{ErrorCode::io,

@@ -241,6 +241,9 @@ class Run {
     co_await node_.retire();
     co_await on_servers(&net::HttpServer::say_farewell);
     const Instant noticed = clock.now() + notice_max;
+    if (!node_.is_retired())
+      spdlog::info(R"(msg="waiting for a readiness probe to see the shutdown" max_seconds={})",
+                   notice_max / std::chrono::seconds(1));
     while (!node_.is_retired() && clock.now() < noticed)
       co_await sleep_until(clock, clock.now() + look_again);
     const Duration drain_time = std::chrono::seconds(config_.drain_seconds);

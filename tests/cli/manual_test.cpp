@@ -81,7 +81,9 @@ TEST_CASE("the manual has a page for all, for each command, and for the configur
   CHECK(json > pages[1].text.find(".SH OPTIONS"));  // both have it: it is told once, at the end
   CHECK(json == pages[1].text.rfind("\\fB\\-j, \\-\\-json\\fR"));
   CHECK(pages[2].file == "ouro.toml.5");
-  CHECK(has(pages[2].text, "\\fBhttp_port\\fR\nPort of clients. Default: 7070.\n"));
+  CHECK(
+      has(pages[2].text,
+          "\\fBhttp_port\\fR\nPort on which this node listens for HTTP clients. Default: 7070.\n"));
 }
 
 TEST_CASE("progress tells how much is left once it is known how much there is") {

@@ -2,6 +2,8 @@
 #include "cli/span_export.hpp"
 #include "tests/support/catch.hpp"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <nlohmann/json.hpp>
 
 #include <string>
@@ -57,10 +59,13 @@ TEST_CASE("spans are told as OTLP wants them") {
 }
 
 TEST_CASE("what nobody collects does not pile up") {
+  // Bound but not listening: connections are refused, and no other program can have the port.
+  boost::asio::io_context loop;
+  const boost::asio::ip::tcp::socket reserved(loop, {boost::asio::ip::address_v4::loopback(), 0});
   SpanExport spans;
   Collector away;
   away.host = "127.0.0.1";
-  away.port = 9;  // nobody listens there
+  away.port = reserved.local_endpoint().port();
   spans.send_to(away, 1);
   for (std::size_t i = 0; i < SpanExport::waiting_max + SpanExport::batch_max + 10; ++i)
     spans.take(Span());

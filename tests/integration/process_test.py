@@ -206,6 +206,11 @@ class Volumes(ProcessTest):
         os.chmod(binary, 0o755)
         self.top.chmod(0o711)
         (server.directory / "lost+found").mkdir(mode=0o700, parents=True)
+        server.directory.chmod(0o755)
+        refused = subprocess.run([binary, *server.arguments], user=NOBODY, group=NOBODY, extra_groups=[], cwd="/",
+                                 capture_output=True, text=True, timeout=WAIT, check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn(f"chown {NOBODY} {server.directory}", refused.stderr)
         os.chown(server.directory, 0, NOBODY)
         server.directory.chmod(0o2770)
         self.launch(server, binary=binary, user=NOBODY, group=NOBODY, extra_groups=[], cwd="/")

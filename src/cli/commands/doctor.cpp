@@ -60,11 +60,13 @@ void look_at_limits(Findings& findings) {
   if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return;
   files.rlim_cur = files.rlim_max;  // a node raises its soft limit at start
   if (files.rlim_cur >= files_wanted)
-    findings.push_back({Grade::fine, fmt::format("{} files may be open at once", files.rlim_cur)});
+    findings.push_back({Grade::fine, fmt::format("a node started from this shell may open {} files",
+                                                 files.rlim_cur)});
   else
-    findings.push_back({Grade::warning,
-                        fmt::format("only {} files may be open at once", files.rlim_cur),
-                        "ulimit -n 65536, or LimitNOFILE= of the service"});
+    findings.push_back(
+        {Grade::warning,
+         fmt::format("a node started from this shell may open only {} files", files.rlim_cur),
+         "ulimit -n 65536, or LimitNOFILE= of the service"});
 }
 
 /// Synced writes decide how fast acknowledged writes can be.

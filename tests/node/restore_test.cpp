@@ -204,6 +204,16 @@ TEST_CASE("declaring a joiner lost rolls its join back") {
   CHECK(bench.found(n1, "b") == keys);
 }
 
+TEST_CASE("doctor names a node at whose address a new one has joined") {
+  Bench bench;
+  bench.cluster.kill(n3);
+  bench.cluster.scheduler().run_for(5s);
+  CHECK_FALSE(bench.advises(n1, "address_reused"));
+  bench.cluster.wipe(n3);
+  bench.start(n3);
+  CHECK(bench.cluster.wait(10s, [&] { return bench.advises(n1, "address_reused"); }));
+}
+
 TEST_CASE("a throttled join of small keys takes about as long as its plan says") {
   Bench bench({.nodes = 1, .transfer_bytes_per_second = 8 << 10});
   bench.join();

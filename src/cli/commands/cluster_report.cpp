@@ -185,7 +185,7 @@ std::string link_table(const Json& links) {
 
 std::string failures_text(const Json& count) {
   const int more = count.get<int>();
-  return more < 0 ? "none, as some requests fail already" : std::to_string(more);
+  return more < 0 ? "none (quorum not met)" : std::to_string(more);
 }
 
 std::string quorum_lines(const Json& quorums) {

@@ -122,10 +122,12 @@ int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& 
   if (!taken) return fail(taken.error());
   const std::string token = takeover_text(*taken);
   if (command.json) return print(fmt::format("{{\"led\":true,\"follow\":\"{}\"}}\n", token));
-  say("This node leads alone now. On every other survivor, with its own directory:");
+  say(fmt::format("This node leads alone now. On every other {}, with its own directory:",
+                  command.from_backup ? "node" : "survivor"));
   const int printed = print(fmt::format("{} cluster recover DIR {}--follow {}\n", invoked_as(),
                                         command.from_backup ? "--from-backup " : "", token));
-  say("Then start this node, and when it is ready the others.");
+  say(command.from_backup ? "Then start all nodes."
+                          : "Then start this node, and when it is ready the others.");
   return printed;
 }
 
@@ -144,7 +146,10 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
   const Status waits = node::wait_for(meta, *leader, command.accept_log_loss);
   if (!waits) return fail(waits.error());
   if (command.json) return print("{\"follows\":true}\n");
-  say("This node takes the metadata from the one that leads. Start it once that one is ready.");
+  say(command.from_backup ? "This node takes the metadata from the one that leads. Start all nodes "
+                            "once each has been prepared."
+                          : "This node takes the metadata from the one that leads. Start it once "
+                            "that one is ready.");
   return done;
 }
 

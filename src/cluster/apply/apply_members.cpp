@@ -143,7 +143,7 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
                    ? "they may have stood in for the"
                    : std::to_string(lost) + " of the " + std::to_string(pair.reads().size())) +
               " replicas of arc " + std::to_string(arc) + " (n=" + std::to_string(lists.n(family)) +
-              "). Bring one of them back, or accept the loss of data by name");
+              "). Bring one of them back, or accept the loss of data (--accept-data-loss)");
     }
   }
   return {};

@@ -81,7 +81,8 @@ class Rules {
   void metadata() {
     if (now_.has_leader) return;
     say(Severity::warning, "no_leader",
-        "the metadata group has no leader: data is served, but members and buckets cannot change",
+        "the metadata group has no leader, so members and buckets cannot change: start a majority "
+        "of the voters or, if they are lost for good, run ouro cluster recover",
         "ouro cluster status");
   }
 
@@ -94,7 +95,8 @@ class Rules {
           lowering_command(quorum));
     for (const cluster::UnmetQuorum& quorum : now_.unreachable_quorums.listed)
       say(Severity::critical, "bucket_quorum_unavailable",
-          fmt::format("{}, but some keys have {} of them available, so their {} fail: start the "
+          fmt::format("{}, but for some keys the number of available replicas is {}, so their {} "
+                      "fail: start the "
                       "nodes that are down",
                       describe(quorum), quorum.available, requests_of(quorum)),
           "ouro cluster status");

@@ -124,6 +124,21 @@ class Overview {
       if (!is_up(node)) now_.change_waits_for.push_back(state.members.at(node).name);
   }
 
+  // A node that restarts with an empty directory and --join becomes a new member at its old
+  // address.
+  void look_for_successor(const cluster::Node& down, NodeSituation& situation) const {
+    for (const cluster::Node& other : parts_.view->nodes()) {
+      if (other.host != down.host || other.peer_port != down.peer_port || !is_up(other.id) ||
+          parts_.state->table.seats.contains(other.id))
+        continue;
+      situation.faults.push_back({.code = "address_reused",
+                                  .text = "is down, and the new node " + other.name +
+                                          " has its address: if its data is gone, declare it lost "
+                                          "and replace it with that node",
+                                  .fix = "ouro cluster lost " + down.name});
+    }
+  }
+
   Json entry(const cluster::Node& node) {
     NodeSituation situation;
     situation.name = node.name;
@@ -154,6 +169,7 @@ class Overview {
                {"share", share},
                {"arcs", arcs}};
     add_vitals(entry, situation);
+    if (situation.silent_for && !situation.lost) look_for_successor(node, situation);
     now_.nodes.push_back(std::move(situation));
     return entry;
   }

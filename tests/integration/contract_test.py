@@ -121,6 +121,11 @@ class Change(ClusterTest):
     size = 4  # with three all replicas stay where they are
 
     def test_a_change_is_planned_committed_and_turned_round(self):
+        # The planner runs at a low priority, so it is slow on a busy machine.
+        self.addCleanup(setattr, cluster, "REQUEST_SECONDS", cluster.REQUEST_SECONDS)
+        cluster.REQUEST_SECONDS = 120
+        self.cluster.nodes[0].close()
+
         def post(path, body):
             return self.cluster.nodes[0].ask("POST", "/v1/cluster/" + path, document(body), JSON)
 

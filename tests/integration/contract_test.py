@@ -124,7 +124,7 @@ class Change(ClusterTest):
         # The planner runs at a low priority, so it is slow on a busy machine.
         self.addCleanup(setattr, cluster, "REQUEST_SECONDS", cluster.REQUEST_SECONDS)
         cluster.REQUEST_SECONDS = 120
-        self.cluster.nodes[0].close()
+        self.cluster.nodes[0].disconnect()
 
         def post(path, body):
             return self.cluster.nodes[0].ask("POST", "/v1/cluster/" + path, document(body), JSON)

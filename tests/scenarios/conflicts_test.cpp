@@ -128,7 +128,9 @@ TEST_CASE("a value that others took for its replicas is counted too when it give
 
 TEST_CASE("of two writes with one stamp the same wins everywhere, whole", "[S-03]") {
   play([](std::uint64_t seed) {
-    Stage s(seed, only(way_of(seed), last_writer_wins()));
+    SimClusterOptions options = last_writer_wins();
+    options.founded_at_level_1 = true;  // where a value's date is its stamp, so that the tie shows
+    Stage s(seed, only(way_of(seed), options));
     Tie tie(s, "k");
     std::set<WallTime> times;
     for (const auto& [node, value] : {std::pair(tie.one, "one"), std::pair(tie.other, "other")}) {
@@ -209,6 +211,7 @@ TEST_CASE("a node whose clock was set back writes after what it cannot know of",
     REQUIRE(s.put(owners[1], "k", "before"));
     s.together({owners[0], strangers[0], strangers[1]});
     REQUIRE(s.put(owners[0], own, "v", {.w = 1}));
+    s.pass(1s);  // another node may have acknowledged it before it was on this disk
     s.world.power_loss(owners[0], {});
     s.world.machine(owners[0]).wall().jump(-1h);
     s.start(owners[0]);

@@ -24,6 +24,11 @@ if get_option('unity') != 'off'
   add_project_arguments(compiler.get_supported_arguments('-Wno-subobject-linkage'), language: 'cpp')
 endif
 
+# The dashboard is embedded as one string literal, which is longer than the standard's minimum limit.
+if compiler.get_id() == 'clang'
+  add_project_arguments('-Wno-overlength-strings', language: 'cpp')
+endif
+
 # Asio uses fences, which g++'s thread sanitizer does not see; it says so with a warning.
 if get_option('b_sanitize').contains('thread')
   add_project_arguments(compiler.get_supported_arguments('-Wno-tsan'), language: 'cpp')

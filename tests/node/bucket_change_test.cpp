@@ -149,6 +149,11 @@ TEST_CASE("a write that comes while a bucket is configured waits, and is in its 
   Cluster c;
   const auto held = c.world.carry_out(n1, cluster::HoldBucket{"test"}, 10s);
   REQUIRE(held);
+  // Before that a write may still be let in, and the bucket would not be known to be empty.
+  REQUIRE(c.world.wait(5s, [&] {
+    return std::ranges::all_of(c.world.nodes(),
+                               [&](NodeId at) { return c.world.state(at)->epoch >= held->epoch; });
+  }));
   const auto writing = sim::start(c.world.scheduler(), sim::outside,
                                   c.world.put(n2, {"test", "k1"}, "v", std::nullopt, 5s));
   c.world.scheduler().run_for(500ms);
@@ -160,6 +165,7 @@ TEST_CASE("a write that comes while a bucket is configured waits, and is in its 
   c.world.scheduler().run_for(1s);
   REQUIRE(writing->has_value());
   REQUIRE((**writing).has_value());
+  CHECK((**writing)->has_value());
   CHECK(c.get(n3, 1) == "v");
 }
 

@@ -214,7 +214,7 @@ TEST_CASE("transfers are the arcs that come here and those under way anywhere") 
   CHECK(document["arcs"][0]["missing"] == Json{"n4"});
   CHECK(document["remaining"]["arcs"] == left.arcs);
   CHECK(document["remaining"]["bytes"] == 1'000 * left.arcs);
-  CHECK(document["remaining"]["seconds"] == left.arcs / 10 + 1);
+  CHECK(document["remaining"]["seconds"] == 2 * left.arcs / 10 + 1);  // copied, and read again
   CHECK(document["remaining"]["nodes"][0]["node"] == "n4");
 }
 
@@ -240,7 +240,7 @@ TEST_CASE("a plan tells what moves, and null for sizes that nobody knows") {
   REQUIRE(plan.has_value());
   const Json known = Json::parse(plan_json(state, *plan));
   CHECK(known["bytes"] == 1'000 * plan->replicas);
-  CHECK(known["seconds"] == plan->replicas / 10 + 1);  // all of it to one node
+  CHECK(known["seconds"] == 2 * plan->replicas / 10 + 1);  // all of it to one node
 }
 
 TEST_CASE("what an operator stages is read by the names of nodes") {

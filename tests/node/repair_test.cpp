@@ -184,6 +184,9 @@ TEST_CASE("a dropped bucket's name is forgotten once nothing of it is left, and 
     REQUIRE(t.cluster.carry_out(n1, cluster::SetBucket{name, {}}, 5s));
     REQUIRE(t.cluster.carry_out(n1, cluster::DropBucket{name}, 5s));
   }
+  // A write that begins before its node has heard of the drop is dropped with the bucket.
+  const Epoch dropped = t.cluster.state(n1)->epoch;
+  REQUIRE(t.cluster.wait(5s, [&] { return t.cluster.state(n2)->epoch >= dropped; }));
   auto writing = t.cluster.put(n2, {"used", "k"}, "new", std::nullopt, 2s);
   REQUIRE((*sim::run(t.cluster.scheduler(), sim::outside, std::move(writing), 10s))->has_value());
   t.cluster.kill(n3);  // who may have all of it still

@@ -26,6 +26,11 @@ bool is_only_voter(const raft::GroupStatus& group, NodeId node) {
   return group.configuration.voters == std::vector<NodeId>{node};
 }
 
+bool lags(const raft::GroupStatus& group, NodeId node) {
+  const auto follower = std::ranges::find(group.followers, node, &raft::FollowerStatus::node);
+  return follower != group.followers.end() && follower->match < group.commit;
+}
+
 }  // namespace
 
 IdentityMonitor::IdentityMonitor(Parts parts)
@@ -72,10 +77,14 @@ Task<std::vector<Seed>> IdentityMonitor::addresses_to_probe(bool all) {
     addresses = seeds_;
   }
   if (all) add_founder_addresses(addresses, parts_.config);  // the file may be newer than the log
-  for (const PeerAddress& member : other_members())
-    if (all || !parts_.loop.peers().reachable(member.node))
-      add_address(addresses, {member.host, member.port});
   const Seed configured{parts_.config.host, parts_.config.peer_port};
+  // Followers answer a leader that has moved at its old address, so they cannot catch up to the
+  // entry with the new one. A probe tells them where it is.
+  const bool moved = std::ranges::count(own_addresses_, configured) < std::ssize(own_addresses_);
+  const raft::GroupStatus group = parts_.metadata.group().status();
+  for (const PeerAddress& member : other_members())
+    if (all || !parts_.loop.peers().reachable(member.node) || (moved && lags(group, member.node)))
+      add_address(addresses, {member.host, member.port});
   for (const Seed& own : own_addresses_)
     if (all || own != configured) add_address(addresses, own);
   co_return addresses;

@@ -118,7 +118,7 @@ Task<std::optional<StopReason>> IdentityMonitor::check_at_start(std::vector<Peer
     spdlog::warn(
         "msg=\"--join has no effect, because the data directory holds a cluster of one node; "
         "to join another cluster, start with an empty --data-dir\"");
-  } else if (!alone && !member_responded_) {
+  } else if (!alone && !member_responded_ && !(state && state->epoch == 1)) {  // not just founded
     spdlog::warn(
         "msg=\"no member responded, so this node cannot check yet whether it was removed or runs "
         "twice; it starts and keeps asking\"");

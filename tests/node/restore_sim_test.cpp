@@ -52,6 +52,9 @@ class Run {
     faults_.take_snapshot(victim);
     if (random_.one_in(3)) storm({});
     expect_health("after the snapshot");
+    // Strict reads are promised only of replicas that their coordinator can reach.
+    if (!cluster_.wait(30s, [this] { return all_connected(); }))
+      wrong_.emplace_back("the nodes did not reconnect");
     if (random_.one_in(2))
       static_cast<void>(cluster_.carry_out(any_node(), cluster::StageWeight{victim, 2}, 10s));
     const NodeId absent = any_node();
@@ -128,6 +131,14 @@ class Run {
                          random_.next(), options);
     workload_.run(3, 4s);
     nemesis.heal();
+  }
+
+  bool all_connected() {
+    for (const NodeId from : cluster_.nodes())
+      for (const NodeId to : cluster_.nodes())
+        if (from != to && !cluster_.machine(from).world().loop(0).peers().reachable(to))
+          return false;
+    return true;
   }
 
   bool becomes_healthy(Duration time) {

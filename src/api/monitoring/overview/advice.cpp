@@ -81,7 +81,8 @@ class Rules {
   void metadata() {
     if (now_.has_leader) return;
     say(Severity::warning, "no_leader",
-        "the metadata group has no leader: data is served, but members and buckets cannot change",
+        "the metadata group has no leader, so members and buckets cannot change: start a majority "
+        "of the voters or, if they are lost for good, run ouro cluster recover",
         "ouro cluster status");
   }
 
@@ -94,7 +95,8 @@ class Rules {
           lowering_command(quorum));
     for (const cluster::UnmetQuorum& quorum : now_.unreachable_quorums.listed)
       say(Severity::critical, "bucket_quorum_unavailable",
-          fmt::format("{}, but some keys have {} of them available, so their {} fail: start the "
+          fmt::format("{}, but for some keys the number of available replicas is {}, so their {} "
+                      "fail: start the "
                       "nodes that are down",
                       describe(quorum), quorum.available, requests_of(quorum)),
           "ouro cluster status");
@@ -127,7 +129,9 @@ class Rules {
   void faults(const NodeSituation& node) {
     for (const NodeFault& fault : node.faults) {
       if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
-      const Severity lasting = fault.blocks_serving ? Severity::critical : Severity::warning;
+      // A node with a corrupt file stays ready, but some of its reads fail.
+      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt";
+      const Severity lasting = critical ? Severity::critical : Severity::warning;
       say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
           fault.fix);
     }
@@ -139,8 +143,8 @@ class Rules {
       say(Severity::warning, "node_lost",
           fmt::format("{} was declared lost and is still a member: remove or replace it",
                       node.name),
-          fmt::format("ouro cluster {} {}", node.status == "staged" ? "unstage" : "leave",
-                      node.name));
+          node.status == "staged" ? fmt::format("ouro cluster unstage {}", node.name)
+                                  : fmt::format("ouro cluster leave {}", node.name));
     } else if (node.silent_for && *node.silent_for >= silent_long) {
       say(Severity::warning, "node_silent",
           fmt::format("{} has been silent for {}: start it again, or have another node take its "

@@ -212,6 +212,7 @@ class Run {
   /// As docs/operating/backup.md says: recover the metadata if it has stopped or lost its majority,
   /// and replace the node if it was rejected.
   void apply_remedies(NodeId victim) {
+    cluster_.scheduler().run_for(3s);  // a fault takes a moment to show in /readyz
     cluster_.wait(30s, [&] { return cluster_.failure(victim) || faults_.unhealthy().empty(); });
     if (!cluster_.failure(victim) && becomes_healthy(1s)) return;
     const bool rejected = cluster_.failure(victim).has_value();

@@ -60,7 +60,10 @@ Task<void> HomeStore::settle(Lane& lane) {
     auto work = [&db = parts_.db, id] { return unsettled_keys(db, id); };
     auto looking = on_lane<DataKeys>(lane, work);
     const Result<DataKeys> keys = co_await std::move(looking);
-    if (!keys) continue;  // the disk failed: reads and writes will say so
+    if (!keys) {
+      arc.grown = true;  // try again once the disk can be read
+      continue;
+    }
     // What was queued then or since may be another one; its own growth does not tell of the last
     // one's end.
     const bool nothing_new = quiet && !arc.new_rest;
@@ -89,9 +92,13 @@ Task<void> HomeStore::settle_keys(ArcId arc, const DataKeys& keys) {
       const Keys::iterator key = holds.back().key();
       const Status loaded = co_await load_key(arc, key);
       if (loaded) bytes += effort(key->second.object, arcs_[arc].seen);
+      if (!loaded && loaded.error().code == ErrorCode::corruption) arcs_[arc].grown = true;
     }
     Changes changes = settle_held(arc, holds);
-    if (!changes.empty()) co_await commit(std::move(changes));
+    if (changes.empty()) continue;
+    const Status settled = co_await commit(std::move(changes));
+    // Without another write to the arc, nothing else would retry after a full disk.
+    if (!settled) arcs_[arc].grown = true;
   }
 }
 

@@ -321,8 +321,10 @@ const Passed& HomeStore::passed(ArcId arc) { return arcs_[arc].passed; }
 
 Task<void> HomeStore::settle_streams(ArcId id) {
   Passed passed = arcs_[id].passed;
-  if (!arcs_[id].dropping && passed.forget(arcs_[id].seen))
-    co_await replace_passed(id, std::move(passed));
+  if (!arcs_[id].dropping && passed.forget(arcs_[id].seen)) {
+    const Status replaced = co_await replace_passed(id, std::move(passed));
+    if (!replaced) arcs_[id].grown = true;  // the next settle() tries again
+  }
   if (arcs_[id].pending == 0 && arcs_[id].synced) release_stream_row(arcs_[id]);
 }
 

@@ -146,7 +146,7 @@ TEST_CASE("golden databases of every version are read back exactly", "[engine][g
   if (!fs::exists(GOLDEN_DIRECTORY)) return;
   REQUIRE(fs::exists(directory_of_this_version()));
   for (const auto& version : fs::directory_iterator(GOLDEN_DIRECTORY)) {
-    if (!version.is_directory()) continue;
+    if (!version.path().filename().string().starts_with("engine-")) continue;
     for (const std::string variant : variants) {
       CAPTURE(version.path().string(), variant);
       sim::FileSystem files;

@@ -73,7 +73,7 @@ TEST_CASE("a database that a node has open is not looked at", "[engine][inspect]
   REQUIRE(db.open());
   const auto inspector = Inspector::open(f.files, "db");
   REQUIRE(code_of(inspector) == ErrorCode::denied);
-  CHECK(inspector.error().message.find("checkpoint") != std::string::npos);
+  CHECK(inspector.error().message.find("stop the node") != std::string::npos);
 }
 
 TEST_CASE("an inspected database cannot be opened meanwhile", "[engine][inspect]") {

@@ -173,7 +173,9 @@ Task<Status> TransferReceiver::attempt(Pull& pull) {
   pull.pulled.fence_clock = std::move(opened->clock);
   ++pull.pulled.sessions;
 
-  bool full = false;
+  // A node that gave up its clock has put its leftover values back into it, without knowing what
+  // they replaced. Differences would skip those dots, so every source must stream.
+  bool full = pull.order.with_rests && pull.order.may_stream;
   for (unsigned round = 0; round < rounds_max; ++round) {
     Result<DotSet> mine = co_await parts_.home.durable_clock(arc);
     if (!mine) co_return mine.error();

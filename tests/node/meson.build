@@ -3,7 +3,7 @@ sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
-    dependencies: [node, sim, catch2], override_options: light_optimization),
+    dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
   dependencies: [node, sim])
 
 suites += {'node': [

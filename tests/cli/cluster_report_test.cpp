@@ -182,7 +182,7 @@ TEST_CASE("a plan shows moves, links, quorums, warnings and how to begin it") {
   CHECK(has(text, "leave    n2"));
   CHECK(has(text, "7 arcs change hands; 8 replicas are copied, 3.0 MiB, in about 1 s"));
   CHECK(has(text, "n1    n3  8         3.0 MiB"));
-  CHECK(has(text, "now: 1 for reads, 0 for writes; during it: none, as some requests fail"));
+  CHECK(has(text, "now: 1 for reads, 0 for writes; during it: none (quorum not met), 0"));
   CHECK(has(text, "warning: n2 looks dead"));
   CHECK(has(text, "ouro cluster commit --plan 0123456789abcdef"));
 }

@@ -24,6 +24,11 @@ BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", re.M | re.S)
 SECONDS = 30
 
 
+def without_log(text):
+    """A node in the background writes its log asynchronously, so its lines can appear anywhere."""
+    return re.sub(r"time=\S+ level=\w+ msg=.*\n", "", text)
+
+
 def shape(text):
     """The pattern of an expected output."""
     lines = []
@@ -101,9 +106,9 @@ class Readme(unittest.TestCase):
                     self.assertEqual(status, 0, f"{command}\n{text}")
             if commands.rstrip().endswith("&"):  # it goes on telling
                 pattern = shape(self.here(expected))
-                output += self.shell.read(lambda text: pattern.fullmatch(output + text.decode())).decode()
+                output += self.shell.read(lambda text: pattern.fullmatch(without_log(output + text.decode()))).decode()
             if expected:
-                holds = shape(self.here(expected)).fullmatch(output)
+                holds = shape(self.here(expected)).fullmatch(without_log(output))
                 self.assertTrue(holds, f"{page.name}: after\n{commands}comes\n{output}and not\n{expected}")
             plan = (re.findall(r"--plan (\w+)", output) or [plan])[-1]
         return len(blocks)

@@ -76,7 +76,7 @@ class Reload(unittest.TestCase):
         self.process.wait()
         self.write(weight=3, zone="b")
         self.start()
-        cluster.wait_until(lambda: "setting=weight" in self.log(), 10, "the log is written")
+        cluster.wait_until(lambda: self.log().count("how_to_change=") >= 2, 10, "the log is written")
         self.assertIn('setting=weight configured="3" is="1" how_to_change="ouro cluster weight"', self.log())
         self.assertIn('setting=zone configured="b"', self.log())
 

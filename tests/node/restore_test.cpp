@@ -168,6 +168,7 @@ TEST_CASE("after boots were closed a write's context still leaves out a sibling 
 TEST_CASE("a write's context leaves out a sibling that a removed node wrote") {
   Bench bench({.nodes = 2});
   std::vector<std::string> absent;
+  absent.reserve(keys);
   for (int i = 0; i < keys; ++i)
     absent.push_back(bench.done(bench.cluster.get(n1, {"b", std::to_string(i)}, {}, 5s)).context);
   bench.put_all(n1, "b");

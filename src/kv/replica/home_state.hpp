@@ -122,7 +122,7 @@ class HomeStore::Changes {
     draft.seen = last > 0 ? std::move(all_[last - 1].draft.seen) : store_->arcs_[arc].seen;
     add(arc, key, std::move(draft));
   }
-  /// The engine refused the batch, and nothing was awaited since it was decided. Nobody has seen
+  /// The engine refused the batch, and nothing was awaited since it was decided. No reader saw
   /// its dots, so they are minted again: unused, they would stay gaps in every replica's clock.
   void return_dots() {
     for (auto change = all_.rbegin(); change != all_.rend(); ++change) {

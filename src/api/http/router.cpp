@@ -125,13 +125,30 @@ std::optional<Problem> problem_with_key(const std::string& key) {
                      std::to_string(kv::key_size_max) + " are allowed");
 }
 
-Checked<kv::KeyName> decode_name(const Match& match) {
+/// Removes the parameter `key` from the query of a route that names a key, and returns its value.
+/// Browsers and proxies resolve "." and ".." in a path, even encoded, but not in a query.
+Checked<std::optional<std::string>> take_query_key(const Match& match, Query& query) {
+  const auto is_key = [](const auto& parameter) { return parameter.first == "key"; };
+  const auto found = std::ranges::find_if(query, is_key);
+  if (found == query.end() || !match.route->path.ends_with("{key}"))
+    return std::optional<std::string>();
+  if (!match.key.empty() || std::ranges::count_if(query, is_key) > 1)
+    return bad_parameter("the key is given twice: name it either in the path or with key=");
+  std::optional<std::string> key = std::move(found->second);
+  query.erase(found);
+  return key;
+}
+
+Checked<kv::KeyName> decode_name(const Match& match, std::optional<std::string> query_key) {
   Result<std::string> bucket = percent_decode(match.bucket);
   if (!bucket) return bad_target(bucket.error().message);
+  // No bucket name contains '~', so these spellings of the dot segments are unambiguous.
+  if (*bucket == "~." || *bucket == "~..") bucket->erase(0, 1);
   if (auto problem = problem_with_bucket(*bucket)) return *std::move(problem);
   if (!match.route->path.ends_with("{key}")) return kv::KeyName{*std::move(bucket), {}};
   Result<std::string> key = percent_decode(match.key);
   if (!key) return bad_target(key.error().message);
+  if (query_key) *key = *std::move(query_key);
   if (auto problem = problem_with_key(*key)) return *std::move(problem);
   return kv::KeyName{*std::move(bucket), *std::move(key)};
 }
@@ -190,10 +207,12 @@ const Route* route_of(HttpMethod method, std::string_view target) {
 Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
   Result<Target> parsed = parse_target(origin_form(target), plus);
   if (!parsed) return bad_target(parsed.error().message);
+  Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);
+  if (!query_key) return query_key.error();
   if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
   Named named{{}, std::move(parsed->query)};
   if (match.route->path.find('{') == std::string_view::npos) return named;
-  Checked<kv::KeyName> name = decode_name(match);
+  Checked<kv::KeyName> name = decode_name(match, *std::move(query_key));
   if (!name) return name.error();
   named.name = *std::move(name);
   return named;

@@ -48,7 +48,8 @@ std::vector<CommandBody> every_command() {
           CloseNames{{"a", "b"}},
           ForgetNames{300, {"a"}},
           TruncateBucket{"b"},
-          HoldBucket{"b", 300}};
+          HoldBucket{"b", 300},
+          SetNodeKey{NodeId(5), "ab12"}};
 }
 
 State busy_state() {

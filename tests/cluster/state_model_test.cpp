@@ -31,6 +31,7 @@ class Commands {
       case 1:
         return Join{new_registration(), "n" + std::to_string(random_.below(14)), any_seat()};
       case 2:
+        if (random_.one_in(4)) return SetNodeKey{node, "key" + std::to_string(random_.below(8))};
         return any_register(state, node);
       case 3:
         return StageLeave{node};

@@ -32,6 +32,19 @@ Status check_instance(const State& state, std::uint64_t instance) {
   return {};
 }
 
+// Error denied if the TLS key is recorded for a node other than `user`.
+Status check_node_key(const State& state, const std::string& key, NodeId user) {
+  if (key.size() > StateLimits::node_key_bytes)
+    return refuse(ErrorCode::invalid_argument, "the fingerprint of the node's key is too long");
+  for (const auto& [node, known] : state.node_keys)
+    if (known == key && node != user)
+      return refuse(ErrorCode::denied,
+                    "this TLS key belongs to " + title(state, node) +
+                        (state.removed.contains(node) ? ", which was removed" : "") +
+                        ": each node needs its own key; issue a new one (ouro security node)");
+  return {};
+}
+
 void take_over(Member& member, const Registration& registration, Epoch epoch) {
   member.instance = registration.instance;
   member.run = registration.run;
@@ -203,6 +216,8 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   }
   if (const Status checked = check_instance(state, join.registration.instance); !checked)
     return checked.error();
+  if (const Status checked = check_node_key(state, join.key, NodeId{}); !checked)
+    return checked.error();
   if (const Status checked = check_new(state, join); !checked) return checked.error();
   if (const Status reached = check_reachable(state, NodeId{}, join.registration.host); !reached)
     return reached.error();
@@ -214,6 +229,7 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   Member& member = state.members[node];
   member.name = name;
   take_over(member, join.registration, epoch);
+  if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
   state.staged_at = epoch;
   Applied applied = told(state, origin, title(state, node) + " asks to join, at " + member.host);
@@ -243,6 +259,21 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
                              " at " + member.host + ":" + std::to_string(member.peer_port));
   applied.node = begun.node;
   return applied;
+}
+
+Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin) {
+  if (const Status checked = check_member(state, set.node); !checked) return checked.error();
+  if (state.members.at(set.node).lost) return gave_up(state, set.node);
+  if (set.key.empty())
+    return refuse(ErrorCode::invalid_argument, "the fingerprint of the node's key is empty");
+  if (const Status checked = check_node_key(state, set.key, set.node); !checked)
+    return checked.error();
+  const std::string what = title(state, set.node) + " uses the TLS key " + set.key;
+  const auto known = state.node_keys.find(set.node);
+  if (known != state.node_keys.end() && known->second == set.key) return already(state, what);
+  begin(state);
+  state.node_keys[set.node] = set.key;
+  return told(state, origin, what);
 }
 
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin) {

@@ -43,6 +43,7 @@ bool settle(State& state);
 
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin);
 Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin);
+Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 

@@ -25,6 +25,20 @@ void registration_fields(Io& io, Value& registration) {
 }
 
 template <class Io, class Body>
+void join_fields(Io& io, Body& body) {
+  registration_fields(io, body.registration);
+  io.text(body.name, StateLimits::name_bytes);
+  seat_fields(io, body.seat);
+  io.later(!body.key.empty(), [&] { io.text(body.key, StateLimits::node_key_bytes); });
+}
+
+template <class Io, class Body>
+void node_key_fields(Io& io, Body& body) {
+  io.number(body.node);
+  io.text(body.key, StateLimits::node_key_bytes);
+}
+
+template <class Io, class Body>
 void register_fields(Io& io, Body& body) {
   io.number(body.node);
   registration_fields(io, body.registration);
@@ -69,9 +83,9 @@ template <class Io, class Body>
 void body_fields(Io& io, Body& body) {
   using Kind = std::remove_const_t<Body>;
   if constexpr (std::is_same_v<Kind, Join>) {
-    registration_fields(io, body.registration);
-    io.text(body.name, StateLimits::name_bytes);
-    seat_fields(io, body.seat);
+    join_fields(io, body);
+  } else if constexpr (std::is_same_v<Kind, SetNodeKey>) {
+    node_key_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, Register>) {
     register_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, StageLeave> || std::is_same_v<Kind, Unstage>) {

@@ -32,6 +32,9 @@ struct Join {
   Registration registration;
   std::string name;  ///< Empty: one is made of its id.
   Seat seat;
+  /// The fingerprint of the TLS key that the node connected with, set by the member that received
+  /// the request. Needs feature level 2 unless it is empty.
+  std::string key = {};
 };
 
 /// A member begins a run, or tells another address in the same run.
@@ -190,11 +193,17 @@ struct HoldBucket {
   Epoch release = 0;  ///< That of a hold which ends without that; 0: one begins.
 };
 
+/// A member reports the fingerprint of its current TLS key, which no other node may have.
+struct SetNodeKey {
+  NodeId node{};
+  std::string key;
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket>;
+                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey>;
 
 struct Command {
   CommandBody body;

@@ -27,6 +27,7 @@ struct StateLimits {
   static constexpr std::size_t name_bytes = 64;  ///< Of nodes, zones and buckets' delimiters.
   static constexpr std::size_t bucket_name_bytes = 256;
   static constexpr std::size_t host_bytes = 255;
+  static constexpr std::size_t node_key_bytes = 64;
   static constexpr std::size_t who_bytes = 256;
   static constexpr std::size_t what_bytes = 1024;
   static constexpr std::size_t members = 4096;         ///< That are not removed.
@@ -205,6 +206,9 @@ struct State {
   /// Tells this cluster from others that were founded with the same `cluster` id. 0 in a cluster
   /// founded by release 0.1.0, until its feature level rises.
   std::uint64_t founding_id = 0;
+  /// The fingerprint of the last TLS key of each node that has used one. The entries of removed and
+  /// lost nodes stay, which bans their keys.
+  std::map<NodeId, std::string> node_keys;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

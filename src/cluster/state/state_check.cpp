@@ -18,6 +18,7 @@ class Checker {
   std::vector<std::string> run() {
     check_members();
     check_removed();
+    check_node_keys();
     check_table(state_.table, "the table");
     if (state_.change) check_table(state_.change->target, "the target");
     check_epochs();
@@ -51,6 +52,14 @@ class Checker {
       expect(member.registered <= state_.epoch, who(node) + " registered in the future");
       expect((member.registered == 0) == (member.instance == 0),
              who(node) + " is registered by half");
+    }
+  }
+
+  void check_node_keys() {
+    std::set<std::string_view> keys;
+    for (const auto& [node, key] : state_.node_keys) {
+      expect(node > NodeId{} && node < state_.next_node, who(node) + " has an id never given");
+      expect(!key.empty() && keys.insert(key).second, who(node) + " has no TLS key of its own");
     }
   }
 

@@ -172,7 +172,8 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool founded = state.founding_id != 0;
+  const bool keyed = !state.node_keys.empty();
+  const bool founded = keyed || state.founding_id != 0;
   const bool formers = founded || std::ranges::any_of(state.buckets, [](const auto& bucket) {
                          return bucket.second.properties.former != 0;
                        });
@@ -183,6 +184,10 @@ void state_fields(Io& io, Value& state) {
   io.later(buckets_change, [&] { changing_buckets_fields(io, state); });
   io.later(formers, [&] { former_generations_fields(io, state); });
   io.later(founded, [&] { io.fixed64(state.founding_id); });
+  io.later(keyed, [&] {
+    io.map(state.node_keys, unbounded, node,
+           [&io](auto& key) { io.text(key, StateLimits::node_key_bytes); });
+  });
 }
 
 Error damaged(const std::string& why) {

@@ -50,6 +50,8 @@ zlib = dependency('zlib', default_options: wrapped)
 zstd = dependency('libzstd', default_options: wrapped)
 # No wrap: who builds without a package manager still wants its system's security updates.
 libcrypto = dependency('libcrypto', version: '>=3.0')
+curl = dependency('libcurl', version: '>=7.87')
+expat = dependency('expat', version: '>=2.4')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
 allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
 here = include_directories('.', 'src')

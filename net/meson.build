@@ -10,5 +10,5 @@ net_sources += files('http/http_connection_limits.cpp', 'os/file_limit.cpp', 'os
   'peer/host_addresses.cpp', 'os/secret_file.cpp')
 
 net = declare_dependency(
-  link_with: static_library('net', net_sources, dependencies: runtime),
+  link_with: static_library('net', net_sources, dependencies: [runtime, curl]),
   dependencies: runtime)

@@ -30,7 +30,7 @@ LAYERS = {
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/",)),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
@@ -38,7 +38,8 @@ LAYERS = {
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
     "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"), ASIO + ("fmt/",),
                      (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/")),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+                        ((r"tls_channel", ("openssl/",)),)),
 }
 DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))

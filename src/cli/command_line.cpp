@@ -57,13 +57,6 @@ struct Parser {
   void add_version();
 };
 
-void add_node_option(CLI::App& command, std::string& nodes) {
-  nodes = node_by_default();
-  command.add_option("--node", nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
-      ->type_name("URL|HOST:PORT")
-      ->capture_default_str();
-}
-
 Parser::Parser() {
   app.set_help_flag("-h,--help", shown_in_every_help);
   app.set_version_flag("-V,--version", "ouro " + std::string(api::version()),
@@ -179,7 +172,7 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
     command.add_option("--content-type", key.content_type, "Media type to store with the value");
     add_ttl(command, key.ttl_seconds);
   }
-  add_node_option(command, key.nodes);
+  add_connection(command, key.nodes, key.connection);
   if (gets)
     command.add_option("-r", key.r, "Number of replicas that must respond");
   else
@@ -227,7 +220,7 @@ void Parser::add_ring() {
       ->excludes(down);
   what_if.add_option("--leave", ring.leave, "Assume that this node leaves")->excludes(down);
   for (CLI::App* const each : {&show, &locate, &what_if}) {
-    add_node_option(*each, ring.nodes);
+    add_connection(*each, ring.nodes, ring.connection);
     each->add_flag("--json", ring.json, "Print the JSON response");
     each->add_flag("--curl", ring.curl,
                    "Print the equivalent curl command instead of sending the request");
@@ -339,7 +332,7 @@ void Parser::add_stages(CLI::App& parent) {
 CLI::App& Parser::add_operation(CLI::App& parent, const std::string& word, const std::string& help,
                                 ClusterCommand::What what) {
   CLI::App& command = add_command(parent, word, help, cluster_examples(word));
-  add_node_option(command, cluster.nodes);
+  add_connection(command, cluster.nodes, cluster.connection);
   command.add_flag("--json", cluster.json, "Print the JSON response");
   command.add_flag("--curl", cluster.curl,
                    "Print the equivalent curl command instead of sending the request");
@@ -455,7 +448,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
 
 std::string node_by_default() {
   const std::string named = environment("OURO_NODE");
-  return named.empty() ? "http://127.0.0.1:7070" : named;
+  return named.empty() ? std::string(default_node) : named;
 }
 
 Command parse_command_line(std::vector<std::string> arguments) {

@@ -3,12 +3,15 @@
 // Pure: arguments in, a command or a text for the user out.
 #pragma once
 
+#include "cli/connection.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -55,6 +58,7 @@ struct KeyCommand {
   bool verbose = false;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
 
 /// `ouro ring show`, `ouro ring locate` and `ouro ring what-if`.
@@ -69,6 +73,7 @@ struct RingCommand {
   std::string nodes;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
 
 /// `ouro cluster WORD`: what the cluster is, and changes of it.
@@ -104,6 +109,7 @@ struct ClusterCommand {
   std::string nodes;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
 
 /// `ouro cluster recover DIR`: on the directory of a node that is stopped.
@@ -150,6 +156,8 @@ struct Usage {
 using Command =
     std::variant<Usage, ServeCommand, DemoCommand, DemoControlCommand, KeyCommand, RingCommand,
                  ClusterCommand, RecoverCommand, EngineCommand, VersionCommand, OtherCommand>;
+
+constexpr std::string_view default_node = "http://127.0.0.1:7070";
 
 /// Whom commands ask that do not say it: OURO_NODE, or the usual port here. (Not by CLI11's own
 /// means: those let the variable win over --node where commands share a value.)

@@ -63,6 +63,7 @@ struct Config {
   std::string log_format = "logfmt";
   std::size_t slow_request_ms = 1000;  ///< 0: nothing is logged for being slow.
   std::string trace_endpoint;          ///< Empty: traces go nowhere.
+  std::string trace_ca_file;
   std::uint32_t trace_one_in = 1000;
   /// By setting; those that are absent have their default.
   std::map<std::string, Origin, std::less<>> origins;

@@ -162,7 +162,9 @@ class Run {
   Task<void> apply() {
     change_log(config_.log_level, config_.log_format);
     read_only_ = config_.read_only;
-    spans_.send_to(*parse_collector(config_.trace_endpoint), config_.trace_one_in);
+    Collector collector = *parse_collector(config_.trace_endpoint);
+    collector.ca_file = config_.trace_ca_file;
+    spans_.send_to(std::move(collector), config_.trace_one_in);
     if (!opening_ || ending_) co_return;  // it comes by here again, or never needs it
     node::NodeConfig changed = node_config(config_);
     co_await node_.change(std::move(changed));

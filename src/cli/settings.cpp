@@ -232,6 +232,11 @@ constexpr std::array table{
          .help = "OTLP/HTTP collector for traces, such as http://127.0.0.1:4318. If empty, traces "
                  "are not exported.",
          .live = true}),
+    plain<&Config::trace_ca_file>(
+        {.name = "trace_ca_file",
+         .value = "FILE",
+         .help = "CAs that verify an https trace_endpoint. If empty, the system's CAs are used.",
+         .live = true}),
     plain<&Config::trace_one_in>({.name = "trace_one_in",
                                   .kind = Kind::number,
                                   .least = 0,

@@ -1,5 +1,6 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -38,9 +39,12 @@ struct DoctorArguments {
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
   if (!answer || !answer->ok()) {
-    findings.push_back({Grade::problem,
-                        "no node answers: " + (answer ? answer->detail : answer.error().message),
-                        "start a node, or pass --node to connect to another"});
+    const std::string why = answer ? answer->detail : answer.error().message;
+    if (const std::string hint = access_hint(answer); !hint.empty())
+      findings.push_back({Grade::problem, "no access to the cluster: " + why, hint});
+    else
+      findings.push_back({Grade::problem, "no node answers: " + why,
+                          "start a node, or pass --node to connect to another"});
     return;
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
@@ -129,6 +133,8 @@ int bundle(const DoctorArguments& arguments) {
   std::size_t answered = 0;
   for (const std::string& target : targets) {
     const Result<client::Answer> answer = ask(*client, arguments.reach, {"GET", target});
+    if (target == targets.front() && exit_code_of(answer, false) == denied)
+      return tell_failure(answer, false);
     std::string name = "ouro-debug" + target + (target == "/metrics" ? ".txt" : ".json");
     answered += answer && answer->ok() ? 1 : 0;
     append_to_tar(archive, name, answer ? answer->body : answer.error().message);

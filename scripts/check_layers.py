@@ -26,7 +26,7 @@ ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)
 
 LAYERS = {
-    "base": Layer(others=RESULT + ("xxhash.h",)),
+    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
@@ -74,6 +74,7 @@ FOLDERS = {
     "engine": {
         "": (),
         "common": ("",),
+        "encryption": ENGINE_SHARED + ("wal", "table"),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
         "table": ENGINE_SHARED,

@@ -189,6 +189,15 @@ constexpr std::array table{
          .least = 1,
          .most = 1 << 12,
          .help = "Size in MiB at which a memtable is flushed; counts toward memory_mib."}),
+    plain<&Config::encryption_key_file>(
+        {.name = "encryption_key_file",
+         .value = "FILE",
+         .help = "File with the master keys for encryption at rest. A reload reads it again."}),
+    plain<&Config::encryption_key_command>(
+        {.name = "encryption_key_command",
+         .value = "COMMAND",
+         .help = "Command that prints the master keys, instead of a key file. It runs without a "
+                 "shell."}),
     plain<&Config::scrub_mib_per_second>(
         {.name = "scrub_mib_per_second",
          .kind = Kind::number,

@@ -43,6 +43,8 @@ cluster = declare_dependency(
     'cluster/planning/bucket_quorums.cpp',
     'cluster/planning/transfer_time.cpp',
     'cluster/state/boot_numbers.cpp',
+    'cluster/state/access_rules.cpp',
+    'cluster/apply/apply_access.cpp',
     dependencies: [raft, ring, engine, runtime]),
   dependencies: [raft, ring, engine, runtime])
 

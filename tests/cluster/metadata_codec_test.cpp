@@ -25,6 +25,11 @@ std::vector<CommandBody> every_command() {
   properties.siblings_max = 7;
   properties.value_max = 1 << 20;
   properties.placement = "/";
+  ChangeAccess access;
+  access.roles["r"] = Role{{Grant{"b", "t1/", {Verb::read, Verb::list}}}};
+  access.users["u"] = User{{"r"}, 100};
+  access.users["v"] = std::nullopt;
+  access.tokens["0123456789abcdef"] = AccessToken{"u", std::string(32, 'd'), 5, 9, 0};
   return {join(9, "n9", {"zone", 3}),
           Register{NodeId(4), registration(9, 300)},
           StageLeave{NodeId(5)},
@@ -49,7 +54,8 @@ std::vector<CommandBody> every_command() {
           ForgetNames{300, {"a"}},
           TruncateBucket{"b"},
           HoldBucket{"b", 300},
-          SetNodeKey{NodeId(5), "ab12"}};
+          SetNodeKey{NodeId(5), "ab12"},
+          access};
 }
 
 State busy_state() {

@@ -71,4 +71,6 @@ Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& or
 Result<Applied> carry_out(State& state, const CloseNames& close, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin& origin);
 
+Result<Applied> carry_out(State& state, const ChangeAccess& change, const Origin& origin);
+
 }  // namespace ouro::cluster::apply_parts

@@ -1,5 +1,6 @@
 #include "cluster/state/command_codec.hpp"
 
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/shared_fields.hpp"
 
@@ -86,6 +87,8 @@ void body_fields(Io& io, Body& body) {
     join_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, SetNodeKey>) {
     node_key_fields(io, body);
+  } else if constexpr (std::is_same_v<Kind, ChangeAccess>) {
+    change_access_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, Register>) {
     register_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, StageLeave> || std::is_same_v<Kind, Unstage>) {

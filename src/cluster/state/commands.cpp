@@ -18,7 +18,7 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"forget_lost", 1},  {"set_bucket", 1},        {"drop_bucket", 1},     {"set_defaults", 1},
      {"double_arcs", 1},  {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
      {"close_names", 1},  {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1},
-     {"set_node_key", 2}}};
+     {"set_node_key", 2}, {"change_access", 2}}};
 
 }  // namespace
 

@@ -203,7 +203,7 @@ using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey>;
+                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess>;
 
 struct Command {
   CommandBody body;

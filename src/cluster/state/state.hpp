@@ -7,6 +7,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/access.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
 
@@ -209,6 +210,7 @@ struct State {
   /// The fingerprint of the last TLS key of each node that has used one. The entries of removed and
   /// lost nodes stay, which bans their keys.
   std::map<NodeId, std::string> node_keys;
+  AccessState access;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

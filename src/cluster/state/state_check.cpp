@@ -1,5 +1,6 @@
 #include "cluster/state/state_check.hpp"
 
+#include "cluster/state/access_rules.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/rules.hpp"
@@ -19,6 +20,8 @@ class Checker {
     check_members();
     check_removed();
     check_node_keys();
+    expect(check_access(state_.access), "access control");
+    expect(state_.access.revision <= state_.epoch, "access control was changed in the future");
     check_table(state_.table, "the table");
     if (state_.change) check_table(state_.change->target, "the target");
     check_epochs();

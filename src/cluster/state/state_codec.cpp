@@ -1,6 +1,7 @@
 #include "cluster/state/state_codec.hpp"
 
 #include "base/hash.hpp"
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/shared_fields.hpp"
 #include "cluster/state/state_check.hpp"
 
@@ -172,7 +173,8 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool keyed = !state.node_keys.empty();
+  const bool has_access = state.access.revision != 0;
+  const bool keyed = has_access || !state.node_keys.empty();
   const bool founded = keyed || state.founding_id != 0;
   const bool formers = founded || std::ranges::any_of(state.buckets, [](const auto& bucket) {
                          return bucket.second.properties.former != 0;
@@ -188,6 +190,7 @@ void state_fields(Io& io, Value& state) {
     io.map(state.node_keys, unbounded, node,
            [&io](auto& key) { io.text(key, StateLimits::node_key_bytes); });
   });
+  io.later(has_access, [&] { access_fields(io, state.access); });
 }
 
 Error damaged(const std::string& why) {

@@ -70,7 +70,8 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+        "backup": KV_CORE + ("hints", "scan"),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {
         "": (),

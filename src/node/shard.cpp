@@ -190,7 +190,8 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       &http_counts,
                                                       trouble,
                                                       store.get(),
-                                                      shutdown_.get_token()},
+                                                      shutdown_.get_token(),
+                                                      &many->backup_source()},
                                         parts_.unsent_bytes);
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);

@@ -5,6 +5,7 @@
 #include "base/random.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/coordinator/together.hpp"
 #include "kv/feed/watcher.hpp"
@@ -64,6 +65,7 @@ struct Services {
   kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};
+  kv::BackupSource* backup = nullptr;
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

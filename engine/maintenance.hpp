@@ -103,6 +103,10 @@ class Maintenance {
   /// reclaim() of each file.
   virtual bool take_scan_cleanup_request() = 0;
 
+  /// Starts a new log segment and a new manifest, flushes what the old segments hold, and removes
+  /// the old files. With reclaim() of each table file, this rewrites the whole database.
+  virtual Status renew_logs() = 0;
+
   /// Errors: not_found if the file is no longer live; io if the file as a whole cannot be read.
   virtual Result<Damage> assess(std::uint64_t file) = 0;
   /// Replaces the file with a copy of its readable entries. Keys in `damage.lost` may disappear or

@@ -74,7 +74,6 @@ FOLDERS = {
     "engine": {
         "": (),
         "common": ("",),
-        "encryption": ENGINE_SHARED + ("wal", "table"),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
         "table": ENGINE_SHARED,
@@ -82,6 +81,7 @@ FOLDERS = {
         "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
+        "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
     },
     "net": in_order("os", "disk", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),

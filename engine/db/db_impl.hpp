@@ -81,6 +81,7 @@ class DbImpl final : public Db, public Maintenance {
   std::vector<std::uint64_t> table_files() const override;
   Result<Reclaimed> reclaim(std::uint64_t number, const ReclaimOptions& options) override;
   bool take_scan_cleanup_request() override;
+  Status renew_logs() override;
   Result<Damage> assess(std::uint64_t number) override;
   Status quarantine(const Damage& damage, bool expire_snapshots) override;
 
@@ -189,6 +190,7 @@ class DbImpl final : public Db, public Maintenance {
   Status log_edit_locked(const ManifestEdit& edit);
   void publish_version(std::shared_ptr<const Version> version, const Generation* flushed);
   Status rotate_manifest_locked();
+  Status renew_manifest_locked();
 
   // Compaction (db_compaction.cpp); those with "locked" hold the compaction lock, and those that
   // take it let go of it during each step.

@@ -43,10 +43,13 @@ cluster = declare_dependency(
     'cluster/planning/bucket_quorums.cpp',
     'cluster/planning/transfer_time.cpp',
     'cluster/state/boot_numbers.cpp',
+    'cluster/apply/apply_strong.cpp',
+    'cluster/state/shard_placement.cpp',
     dependencies: [raft, ring, engine, runtime]),
   dependencies: [raft, ring, engine, runtime])
 
 subdir('kv')
+subdir('strong')
 subdir('api')
 subdir('client')
 subdir('node')

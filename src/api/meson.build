@@ -93,5 +93,5 @@ api = declare_dependency(
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
-    dependencies: [kv, json, fmt, libcrypto, zlib, zstd]),
-  dependencies: kv)
+    dependencies: [kv, strong, json, fmt, libcrypto, zlib, zstd]),
+  dependencies: [kv, strong])

@@ -28,6 +28,11 @@
 #include <string>
 #include <vector>
 
+namespace ouro::strong {
+class Admin;
+class Service;
+}  // namespace ouro::strong
+
 namespace ouro::node {
 
 /// Where a member of the cluster listens for peers.

@@ -23,6 +23,11 @@
 #include <string>
 #include <vector>
 
+namespace ouro::strong {
+class Admin;
+class Service;
+}  // namespace ouro::strong
+
 namespace ouro::api {
 
 /// Why a node does not serve yet, each a sentence; empty once it does. Must not wait.
@@ -64,6 +69,8 @@ struct Services {
   kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};
+  strong::Service* strong = nullptr;
+  strong::Admin* strong_admin = nullptr;
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

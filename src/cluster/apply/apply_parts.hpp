@@ -77,6 +77,7 @@ Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& or
 Result<Applied> carry_out(State& state, const CloseNames& close, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin& origin);
 
+Result<Applied> carry_out(State& state, const ChangeAccess& change, const Origin& origin);
 Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin& origin);
 Result<Applied> carry_out(State& state, const ReportShard& report, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecoverShards& recover, const Origin& origin);

@@ -242,8 +242,8 @@ using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, CreateStrong,
-                 ReportShard, RecoverShards, RaiseEra>;
+                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra>;
 
 struct Command {
   CommandBody body;

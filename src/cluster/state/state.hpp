@@ -7,6 +7,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/access.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
 
@@ -210,6 +211,7 @@ struct State {
   /// The fingerprint of the last TLS key of each node that has used one. The entries of removed and
   /// lost nodes stay, which bans their keys.
   std::map<NodeId, std::string> node_keys;
+  AccessState access;
   /// Strong buckets. The properties of those that are not being created are in `buckets`.
   SharedMap<StrongBucket> strong;
   Era era = 0;  ///< The highest that was issued.

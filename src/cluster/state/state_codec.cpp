@@ -1,6 +1,7 @@
 #include "cluster/state/state_codec.hpp"
 
 #include "base/hash.hpp"
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/shared_fields.hpp"
 #include "cluster/state/state_check.hpp"
 
@@ -204,7 +205,8 @@ void state_fields(Io& io, Value& state) {
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
   const bool sharded = state.era != 0 || !state.strong.empty();
-  const bool keyed = sharded || !state.node_keys.empty();
+  const bool has_access = sharded || state.access.revision != 0;
+  const bool keyed = has_access || !state.node_keys.empty();
   const bool founded = keyed || state.founding_id != 0;
   const bool formers = founded || std::ranges::any_of(state.buckets, [](const auto& bucket) {
                          return bucket.second.properties.former != 0;
@@ -220,6 +222,7 @@ void state_fields(Io& io, Value& state) {
     io.map(state.node_keys, unbounded, node,
            [&io](auto& key) { io.text(key, StateLimits::node_key_bytes); });
   });
+  io.later(has_access, [&] { access_fields(io, state.access); });
   io.later(sharded, [&] { strong_buckets_fields(io, state); });
 }
 

@@ -30,17 +30,19 @@ LAYERS = {
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/",)),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
+    "src/strong": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
-    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"), ASIO + ("fmt/",),
-                     (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/")),
+    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
+                     ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+                        ((r"tls_channel", ("openssl/",)),)),
 }
-DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
+DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/node"),
@@ -69,7 +71,8 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+        "backup": KV_CORE + ("hints", "scan"),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {
         "": (),
@@ -82,6 +85,14 @@ FOLDERS = {
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
         "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
+    },
+    "src/strong": {
+        "": (),
+        "host": ("",),
+        "routing": ("", "host"),
+        "model": ("",),
+        "leader": ("", "model"),
+        "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),

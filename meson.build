@@ -74,7 +74,7 @@ if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default
   manual = ['ouro.1']
   foreach command : ['api', 'bench', 'bucket', 'cluster', 'completion', 'config', 'debug', 'del', 'demo', 'doctor', 'edit',
-      'engine', 'export', 'get', 'help', 'hints', 'import', 'man', 'node', 'put', 'repair', 'resolve', 'ring', 'scan',
+      'encryption', 'engine', 'export', 'get', 'help', 'hints', 'import', 'man', 'node', 'put', 'repair', 'resolve', 'ring', 'scan',
       'serve', 'top', 'transfers', 'version', 'watch']
     manual += 'ouro-' + command + '.1'
   endforeach

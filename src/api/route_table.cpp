@@ -77,6 +77,8 @@ constexpr std::array table{
     Route{get, "/v1/compaction", get_document, "node"},
     Route{get, "/v1/config", get_document, "node"},
     Route{post, "/v1/config/reload", get_document, "node"},
+    Route{get, "/v1/encryption", get_document, "node"},
+    Route{post, "/v1/encryption/rewrite", get_document, "node"},
     Route{get, "/v1/hints", get_document, "node"},
     Route{get, "/v1/history", get_document, "node series step"},
     Route{get, "/v1/hot-keys", get_document, "node"},

@@ -5,6 +5,7 @@
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/copies.hpp"
+#include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/serve_flags.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -82,6 +83,7 @@ Parser::Parser() {
     add(app, other);
   put_under("Cluster administration");
   add_config(app, other);
+  add_encryption(app, other);
   add_engine();
   put_under("Configuration and storage");
   add_shell(app, other);
@@ -297,6 +299,7 @@ void Parser::add_recover(CLI::App& parent) {
                    "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
                    "Follow also a node that knows less than this one");
+  add_master_key_flags(command, recover.key_file, recover.key_command);
   command.add_flag("--yes", recover.yes, "Do not prompt for confirmation");
   command.add_flag("--json", recover.json, "Print JSON");
   command.callback([this] { chosen = recover; });
@@ -385,6 +388,7 @@ CLI::App& Parser::add_offline(CLI::App& parent, const std::string& word, const s
       .add_option("DIR", engine.directory,
                   "Database directory: `data` or `meta` in a node's data directory")
       ->required();
+  add_master_key_flags(command, engine.key_file, engine.key_command);
   command.add_flag(
       "--json", engine.json,
       what == EngineCommand::What::dump ? "Print one JSON object per line" : "Print JSON");

@@ -119,6 +119,7 @@ struct RecoverCommand {
   std::string follow;  ///< As typed; see cli/commands/recover_command.hpp.
   bool accept_log_loss = false;
   bool from_backup = false;
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool yes = false;
   bool json = false;
 };
@@ -131,6 +132,7 @@ struct EngineCommand {
   std::string from;   ///< As typed: text with escapes, or 0x and digits.
   std::optional<std::uint64_t> limit;
   std::vector<std::string> tables;  ///< NAME or NAME:token, in the order of their creation.
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool keys_only = false;
   bool dry_run = false;
   bool salvage = false;

@@ -6,6 +6,7 @@
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
@@ -142,6 +143,8 @@ class Run {
       outcome = take_over(config_, *read);
       co_await apply();
       spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
+      const Status keys = co_await node_.reload_keys();
+      if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
       spdlog::warn("msg=\"the configuration stays as it is\" why=\"{}\"", outcome.error);
@@ -355,6 +358,11 @@ Status serve(const ServeCommand& command, const Config& config) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };
   told.resources = [&budget] { return budget.resources(); };
+  if (const MasterKeySource keys{config.encryption_key_file, config.encryption_key_command};
+      keys.is_set()) {
+    disable_core_dumps();
+    told.load_master_keys = [keys] { return load_master_keys(keys); };
+  }
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
   if (!node) return node.error();

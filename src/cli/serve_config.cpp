@@ -76,6 +76,9 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                      "on a trusted network"};
   if (!settled) return settled.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
+  if (!config->encryption_key_file.empty() && !config->encryption_key_command.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "encryption_key_file and encryption_key_command are both set; use only one"};
   if (config->bootstrap_expect > 1U && config->join.empty())
     return Error{ErrorCode::invalid_argument,
                  "--bootstrap-expect needs --join with the founders' addresses, or with a DNS name "

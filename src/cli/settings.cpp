@@ -1,5 +1,6 @@
 #include "cli/settings.hpp"
 
+#include "cli/secret_command.hpp"
 #include "cli/span_export.hpp"
 
 #include <fmt/format.h>
@@ -340,6 +341,10 @@ std::string flag_name(const Setting& setting) {
   return name;
 }
 
+std::string displayed(const Setting& setting, const std::string& text) {
+  return setting.value == "COMMAND" ? redacted_command(text) : text;
+}
+
 std::string toml_line(const Setting& setting, const std::string& text) {
   std::string value = text;
   if (setting.kind == Kind::number && text.empty()) value = std::to_string(setting.least);
@@ -359,7 +364,7 @@ std::string settings_json(const Config& config) {
     const auto origin = config.origins.find(setting.name);
     all.push_back(
         {{"name", setting.name},
-         {"value", setting.show(config)},
+         {"value", displayed(setting, setting.show(config))},
          {"origin", name(origin != config.origins.end() ? origin->second : Origin::standard)},
          {"live", setting.live}});
   }

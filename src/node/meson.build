@@ -28,5 +28,7 @@ node = declare_dependency(
     'bootstrap/identity_rules.cpp',
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
+    'upkeep/encryption_manager.cpp',
+    'upkeep/key_rotation.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

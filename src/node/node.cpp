@@ -68,6 +68,7 @@ class Node::Impl {
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
     storage_.upkeep_lane.reset();
+    storage_.key_lane.reset();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -81,6 +82,7 @@ class Node::Impl {
     return on_executor(world_.control().executor(), change_here(std::move(config)));
   }
 
+  Task<Status> reload_keys() { return supervisor_.reload_keys(); }
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
 
@@ -469,6 +471,7 @@ Node::~Node() = default;
 void Node::start() { impl_->start(); }
 Task<Status> Node::ready() { return impl_->ready(); }
 Task<void> Node::change(NodeConfig config) { return impl_->change(std::move(config)); }
+Task<Status> Node::reload_keys() { return impl_->reload_keys(); }
 Task<void> Node::retire() { return impl_->retire(); }
 bool Node::is_retired() const { return impl_->is_retired(); }
 Task<void> Node::interrupt_requests() { return impl_->interrupt_requests(); }

@@ -33,7 +33,14 @@ class Admin;
 class Service;
 }  // namespace ouro::strong
 
+namespace ouro {
+class Keyring;
+}  // namespace ouro
+
 namespace ouro::node {
+
+/// Returns the master keys for encryption at rest. May block, and is called on any thread.
+using MasterKeyLoader = std::function<Result<std::shared_ptr<const Keyring>>()>;
 
 /// Where a member of the cluster listens for peers.
 struct Seed {
@@ -94,6 +101,8 @@ struct NodeConfig {
   std::string settings = "{}";
   /// Reads the configuration again and tells what became of it, as a JSON object. On loop 0.
   std::function<Task<std::string>()> reload{};
+  /// Called by open() and reload_keys(). Not set: the node's files are not encrypted.
+  MasterKeyLoader load_master_keys{};
 };
 
 /// Builds everything in the order in which it is needed, and takes it down in reverse. No logic.
@@ -119,6 +128,8 @@ class Node {
   /// Takes over from `config` what can change while a node runs: http_names, both rates,
   /// slow_request and settings. After ready(), on any loop.
   Task<void> change(NodeConfig config);
+  /// Loads the master keys again. After an error the node keeps its keys. On any loop.
+  Task<Status> reload_keys();
 
   /// This node will end soon: it says that it is not ready, so that no new clients are sent to it,
   /// and others take over what it leads. It still serves. On any loop.

@@ -35,6 +35,9 @@ struct SimClusterOptions {
   bool founded_at_level_1 = false;
   /// Changes the configuration of a machine, at each start.
   std::function<void(NodeId machine, NodeConfig& config)> configure = {};
+  /// For two seeds in three, each start of a node draws its active master key, or none, and may
+  /// rotate it while the node runs. See tests/node/sim_encryption.hpp.
+  bool random_encryption = false;
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.

@@ -31,7 +31,7 @@ int show(const ConfigArguments& arguments) {
   std::vector<std::vector<std::string>> rows{{"SETTING", "VALUE"}};
   if (arguments.origin) rows.front().emplace_back("FROM");
   for (const Setting& setting : settings()) {
-    const std::string value = setting.show(*config);
+    const std::string value = displayed(setting, setting.show(*config));
     rows.push_back({std::string(setting.name), value.empty() ? "-" : value});
     const auto origin = config->origins.find(setting.name);
     if (arguments.origin)

@@ -1,6 +1,7 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/key_commands.hpp"
+#include "cli/commands/encryption_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -35,6 +36,14 @@ struct DoctorArguments {
   bool with_keys = false;
 };
 
+void look_at_encryption(client::Client& client, const Reach& reach, Findings& findings) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/encryption"});
+  if (!answer || !answer->ok()) return;  // an older node has no such route
+  for (const EncryptionFinding& found :
+       encryption_findings(Json::parse(answer->body, nullptr, false)))
+    findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
+}
+
 /// What the cluster itself advises.
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
@@ -56,6 +65,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     findings.push_back(
         {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
          advice.value("text", ""), advice.value("fix", "")});
+  look_at_encryption(client, reach, findings);
 }
 
 void look_at_limits(Findings& findings) {

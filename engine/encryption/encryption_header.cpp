@@ -106,11 +106,11 @@ Result<EncryptionHeader> decode_encryption_header(std::string_view bytes) {
   header.keys.wrapped_key = reader.bytes(wrapped_key_size);
   if (block_version != key_block_version || header.keys.chunk_bytes > chunk_bytes_max ||
       header.keys.master_key == no_master_key)
-    return Error{ErrorCode::unsupported,
-                 "unknown encryption format (version " + std::to_string(block_version) +
-                     "); use the build that wrote it or a newer one"};
-  const bool intact = reader.fixed<std::uint64_t>() == hash64(bytes.substr(0, preamble_size)) &&
-                      copy(0) == copy(1);
+    return Error{ErrorCode::unsupported, "unknown encryption format (version " +
+                                             std::to_string(block_version) +
+                                             "); use the build that wrote it or a newer one"};
+  const bool intact =
+      reader.fixed<std::uint64_t>() == hash64(bytes.substr(0, preamble_size)) && copy(0) == copy(1);
   header.state = intact ? HeaderState::intact : HeaderState::degraded;
   return header;
 }

@@ -131,7 +131,7 @@ struct EngineCommand {
   std::string table;  ///< Empty: all.
   std::string from;   ///< As typed: text with escapes, or 0x and digits.
   std::optional<std::uint64_t> limit;
-  std::vector<std::string> tables;  ///< NAME or NAME:token, in the order of their creation.
+  std::vector<std::string> tables;    ///< NAME or NAME:token, in the order of their creation.
   std::string key_file, key_command;  ///< Of an encrypted node.
   bool keys_only = false;
   bool dry_run = false;

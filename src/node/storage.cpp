@@ -46,8 +46,8 @@ Status unlock_storage(Storage& storage, World& world, const NodeConfig& config) 
   if (!keys) return keys.error();
   if (Status checked = check_node_keys(world.files(), config.directory, **keys); !checked)
     return checked;
-  storage.encrypted = std::make_shared<engine::EncryptedFileSystem>(
-      world.files(), *std::move(keys), world.loop(0).random());
+  storage.encrypted = std::make_shared<engine::EncryptedFileSystem>(world.files(), *std::move(keys),
+                                                                    world.loop(0).random());
   storage.files = storage.encrypted.get();
   storage.key_lane = world.make_lane("keys");
   return {};

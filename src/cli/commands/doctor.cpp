@@ -1,7 +1,7 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/commands/encryption_commands.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"

@@ -82,7 +82,8 @@ int run_keygen(const EncryptionArguments& arguments) {
     fmt::print("{{\"active_key\":\"{}\"}}\n", key_id_text(*id));
   else
     fmt::print("{}\n", key_id_text(*id));
-  say(fmt::format("wrote this master key to {}; back the file up, because the data cannot be read "
+  say(
+      fmt::format("wrote this master key to {}; back the file up, because the data cannot be read "
                   "without it",
                   arguments.file));
   if (arguments.rotate) say("run `ouro encryption rewrite` to move existing files to the new key");

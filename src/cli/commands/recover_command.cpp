@@ -166,7 +166,8 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
 int run_recover_command(const RecoverCommand& command) {
   Meta meta;
   const MasterKeySource keys{command.key_file, command.key_command};
-  if (const Status opened = meta.open(command.directory, keys); !opened) return fail(opened.error());
+  if (const Status opened = meta.open(command.directory, keys); !opened)
+    return fail(opened.error());
   const Result<node::Standing> standing = node::look(*meta.db);
   if (!standing) return fail(standing.error());
   if (command.lead) return lead(command, *meta.db, *standing);

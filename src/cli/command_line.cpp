@@ -4,7 +4,7 @@
 #include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/copies.hpp"
+#include "cli/commands/interchange_commands.hpp"
 #include "cli/commands/serve_flags.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -74,7 +74,8 @@ Parser::Parser() {
   add_key("get", "Read a value and write its bytes to standard output", KeyCommand::What::get);
   add_key("put", "Store a value", KeyCommand::What::put);
   add_key("del", "Delete a key", KeyCommand::What::del);
-  for (const auto add : {add_edit, add_scans, add_watch, add_buckets, add_copies}) add(app, other);
+  for (const auto add : {add_edit, add_scans, add_watch, add_buckets, add_export, add_import})
+    add(app, other);
   put_under("Keys and buckets");
   add_cluster();
   add_ring();

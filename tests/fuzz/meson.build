@@ -6,11 +6,12 @@ fuzz_targets = {
   'engine_table': [engine, sim],
   'frame': [net],
   'http_codec': [net],
+  'import': [import_formats, json],
   'liveness': [cluster],
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [engine, sim, net, cluster]
+fuzz_uses = [engine, sim, net, import_formats, cluster]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))

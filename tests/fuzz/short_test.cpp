@@ -22,6 +22,7 @@ int fuzz_engine_manifest(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_table(const std::uint8_t* data, std::size_t size);
 int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
+int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
 }
 
@@ -82,6 +83,23 @@ TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);
+}
+
+TEST_CASE("damaged import files are rejected or read, however they are cut into pieces") {
+  using namespace std::string_literals;
+  const std::string line =
+      R"({"bucket":"b","key":"k\u00e9","value":{"a":[1.5,"\""]},"meta":{"by":"Ana"},)"
+      R"("expires":"2030-01-02T03:04:05.6+01:00","siblings":[{"value_base64":"AA==","ttl":0}]})";
+  // "key,value\na,1\n" in a stored block.
+  const std::string gzip =
+      "\x1f\x8b\x08\0\0\0\0\0\0\x03\x01\x0e\0\xf1\xffkey,value\na,1\n\x7d\x6f\x70\x3b\x0e\0\0\0"s;
+  play(fuzz_import,
+       {"\x01" + line + "\r\n" + line, "\x10[" + line + ",\n" + line + "]", "\x08" + gzip,
+        "\x08"s + R"([{"key":"a","flags":1,"value":"MQ=="}])",
+        "\x08"s + R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","value":"MQ=="}],"count":1})",
+        "\x08Title\r\nKey;Value;TTL;meta.by\r\na;\"1\"\"\n\";60;Ana\r\n", "\x02id\tname\n1\tAnn\n",
+        "\x06"s + R"({"id":1,"name":"Ann"})", "\0\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0"s},
+       3'000);
 }
 
 TEST_CASE("whatever strangers send is refused or read, and harms nothing") {

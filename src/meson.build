@@ -52,6 +52,7 @@ cluster = declare_dependency(
 
 subdir('kv')
 subdir('strong')
+subdir('security')
 subdir('api')
 subdir('client')
 subdir('node')

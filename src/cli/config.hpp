@@ -50,7 +50,15 @@ struct Config {
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.
   /// By which clients call it, besides its address and its host; "*": any.
   std::vector<std::string> http_names;
-  bool insecure = false;             ///< Other addresses than loopback are accepted.
+  bool insecure = false;     ///< Other addresses than loopback are accepted.
+  std::string auth = "off";  ///< "off", "permissive" or "required".
+  std::string admin_token_file;
+  std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
+  std::size_t auth_max_staleness_seconds = 0;
+  std::string audit_dir;
+  std::size_t audit_max_mib = 256;
+  std::vector<std::string> audit_buckets;
+  bool audit_key_names = false;
   bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.

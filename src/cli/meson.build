@@ -11,6 +11,7 @@ cli = declare_dependency(
     'commands/operations.cpp', 'commands/scans.cpp', 'commands/serve_flags.cpp', 'commands/shell.cpp', 'commands/top.cpp', 'commands/watch.cpp',
     'commands/used_buckets.cpp',
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
+    'access_config.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net])

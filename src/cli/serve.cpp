@@ -2,6 +2,7 @@
 
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
+#include "cli/access_config.hpp"
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
@@ -66,6 +67,7 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
   return made;
@@ -140,6 +142,7 @@ class Run {
     Reload outcome;
     if (read) {
       outcome = take_over(config_, *read);
+      config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
     } else {
@@ -387,6 +390,7 @@ Result<Config> read_config(const ServeCommand& command) {
   }
   Result<Config> config = settle_config(command, text, from_environment);
   if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
   return config;
 }
 

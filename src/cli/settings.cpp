@@ -74,15 +74,17 @@ void set_join(Config& config, const std::string& text) {
   }
 }
 
+template <auto Member>
 void set_names(Config& config, const std::string& text) {
-  config.http_names.clear();
+  (config.*Member).clear();
   for (std::size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size()) + 1)
-    config.http_names.push_back(text.substr(at, text.find(',', at) - at));
+    (config.*Member).push_back(text.substr(at, text.find(',', at) - at));
 }
 
+template <auto Member>
 std::string show_names(const Config& config) {
   std::string text;
-  for (const std::string& name : config.http_names) text += (text.empty() ? "" : ",") + name;
+  for (const std::string& name : config.*Member) text += (text.empty() ? "" : ",") + name;
   return text;
 }
 
@@ -144,8 +146,48 @@ constexpr std::array table{
         .flag = "--http-name",
         .help = "Host names, besides the node's address, that clients may use; \"*\" allows any.",
         .live = true,
-        .set = set_names,
-        .show = show_names},
+        .set = set_names<&Config::http_names>,
+        .show = show_names<&Config::http_names>},
+    plain<&Config::auth>({.name = "auth",
+                          .words = "off permissive required",
+                          .help = "Whether clients must authenticate; permissive checks "
+                                  "credentials but also serves requests without any.",
+                          .live = true}),
+    plain<&Config::admin_token_file>(
+        {.name = "admin_token_file",
+         .value = "FILE",
+         .help = "File with a token that the node enrolls, once, for the user admin.",
+         .live = true}),
+    plain<&Config::auth_max_staleness_seconds>(
+        {.name = "auth_max_staleness_seconds",
+         .kind = Kind::number,
+         .least = 0,
+         .most = 31'536'000,
+         .help = "Refuse credentials after this long without contact to the metadata leader; 0 "
+                 "for no limit.",
+         .live = true}),
+    plain<&Config::audit_dir>(
+        {.name = "audit_dir",
+         .value = "DIR",
+         .help = "Directory of this node's audit log. If empty, audit in the data directory."}),
+    plain<&Config::audit_max_mib>({.name = "audit_max_mib",
+                                   .kind = Kind::number,
+                                   .least = 1,
+                                   .most = 1 << 20,
+                                   .help = "Size in MiB of all audit files together.",
+                                   .live = true}),
+    Setting{.name = "audit_buckets",
+            .kind = Kind::list,
+            .value = "BUCKET",
+            .help = "Buckets whose data access is written to the audit log; \"*\" for all.",
+            .live = true,
+            .set = set_names<&Config::audit_buckets>,
+            .show = show_names<&Config::audit_buckets>},
+    plain<&Config::audit_key_names>(
+        {.name = "audit_key_names",
+         .kind = Kind::truth,
+         .help = "Write key names to the audit log, which is not encrypted, instead of hashes.",
+         .live = true}),
     plain<&Config::query_plus_literal>(
         {.name = "query_plus_literal",
          .kind = Kind::truth,

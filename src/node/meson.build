@@ -28,5 +28,6 @@ node = declare_dependency(
     'bootstrap/identity_rules.cpp',
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
+    'node_access.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -18,6 +18,7 @@
 #include "node/control.hpp"
 #include "node/join.hpp"
 #include "node/memory_plan.hpp"
+#include "node/node_access.hpp"
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
@@ -180,7 +181,7 @@ class Node::Impl {
     co_await std::move(observing);
     begin_scrub();
     supervisor_.start_upkeep();
-    co_return Status();
+    co_return co_await access_->start();
   }
 
   void begin_scrub() {
@@ -220,6 +221,7 @@ class Node::Impl {
   Task<void> change_here(NodeConfig config) {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
+    co_await access_->change(config.access);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
@@ -233,6 +235,9 @@ class Node::Impl {
 
   Status build_shards(kv::HomeMap map) {
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
+    access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
+                                      identity_->node},
+                    config_);
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -257,7 +262,8 @@ class Node::Impl {
                              config_.slow_request,
                              config_.query_plus_literal,
                              &value_throttle_,
-                             memory_.responses_per_loop};
+                             memory_.responses_per_loop,
+                             &access_->control()};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -301,6 +307,7 @@ class Node::Impl {
       return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
     });
     documents.provide("log", tell_log);
+    access_->provide(documents);
     supervisor_.provide(documents);
   }
 
@@ -347,6 +354,7 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.access = &access_->control();
     all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
@@ -414,6 +422,7 @@ class Node::Impl {
       co_await std::move(closed);
     }
     if (control_) co_await control_->close();
+    if (access_) co_await access_->close();
     for (const auto& shard : shards_) {
       Task<void> closed = on_executor(shard->loop.executor(), shard->close());
       co_await std::move(closed);
@@ -437,6 +446,7 @@ class Node::Impl {
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;
+  std::optional<NodeAccess> access_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop

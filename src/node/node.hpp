@@ -18,6 +18,7 @@
 #include "runtime/resources.hpp"
 #include "runtime/trace.hpp"
 #include "runtime/world.hpp"
+#include "security/settings.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -89,6 +90,8 @@ struct NodeConfig {
   /// Answers about data that take longer go to the log; 0: none does for that.
   Duration slow_request = std::chrono::seconds(1);
   SpanSink* spans = nullptr;  ///< Where traces go; null: nowhere. Outlives the node.
+
+  security::AccessSettings access{};
 
   /// What GET /v1/config tells of this node: a JSON object.
   std::string settings = "{}";

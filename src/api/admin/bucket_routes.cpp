@@ -1,7 +1,9 @@
 // The properties of buckets: how many replicas, what a write means, what becomes of conflicts.
 #include "api/admin/bucket_json.hpp"
 #include "api/admin/cluster_problem.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/state/access_rules.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
@@ -27,10 +29,11 @@ constexpr Duration looking_time = 5s;
 Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command) {
   const Services& with = call.services;
   const Instant deadline = with.clock.now() + command_time;
-  std::string who = "operator, request " + call.asked.request_id;
+  std::string who = origin_of(call);
   Task<Result<cluster::Applied>> carried =
       with.administration.carry_out(std::move(command), std::move(who), deadline);
   const Result<cluster::Applied> applied = co_await std::move(carried);
+  if (applied) call.caller.describe_change(applied->what);
   if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
   co_return applied;
 }
@@ -181,7 +184,14 @@ Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
 }  // namespace
 
 HttpResponse get_buckets(const Call& call) {
-  return json_response(call.asked, buckets_json(*call.services.administration.state()));
+  const auto state = call.services.administration.state();
+  if (call.caller.may(allow::bucket_member.verbs))
+    return json_response(call.asked, buckets_json(*state));
+  cluster::State visible = *state;
+  visible.buckets = {};
+  for (const auto& [name, bucket] : state->buckets)
+    if (call.caller.may_in(cluster::all_verbs(), name)) visible.buckets[name] = bucket;
+  return json_response(call.asked, buckets_json(visible));
 }
 
 HttpResponse get_bucket(const Call& call) {

@@ -5,6 +5,8 @@
 #pragma once
 
 #include "api/http/byte_budget.hpp"
+#include "api/http/caller.hpp"
+#include "api/http/permission.hpp"
 #include "api/http/respond.hpp"
 #include "api/http/services.hpp"
 #include "api/http/unsent.hpp"
@@ -31,8 +33,9 @@ struct Call {
   kv::KeyName name;  ///< Of the path: decoded, and within the bounds of kv/request.hpp.
   Query query;       ///< Decoded; only names that the route has.
   Asked asked;
-  ByteBudget& unpacking;      ///< What packed bodies may become.
-  const Unsent& unsent;       ///< Counts the bodies of answers that may be large.
+  ByteBudget& unpacking;  ///< What packed bodies may become.
+  const Unsent& unsent;   ///< Counts the bodies of answers that may be large.
+  Caller caller;
   std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };
 
@@ -51,7 +54,9 @@ struct Action {
 struct Route {
   HttpMethod method;  ///< GET answers HEAD too.
   /// May end in "{bucket}" or "{bucket}/{key}". A key is all that follows, with its slashes.
+  /// Or in "{name}" or "{id}": one segment, which is Call::name.key.
   std::string_view path;
+  Permission permission;
   Action action;
   /// Of the query, separated by spaces; others are refused. "*": any, the page reads them.
   std::string_view parameters{};

@@ -79,6 +79,8 @@ std::string_view path_of(std::string_view target) {
   return whole.substr(0, whole.find('?'));
 }
 
+bool names_entry(std::string_view shape) { return shape == "{name}" || shape == "{id}"; }
+
 std::optional<Match> match(const Route& route, std::string_view path) {
   const std::size_t fixed = std::min(route.path.find('{'), route.path.size());
   if (!path.starts_with(route.path.substr(0, fixed))) return std::nullopt;
@@ -88,6 +90,7 @@ std::optional<Match> match(const Route& route, std::string_view path) {
   if (shape == "{bucket}/{key}" && slash != rest.npos)
     return Match{&route, rest.substr(0, slash), rest.substr(slash + 1)};
   if (shape == "{bucket}" && slash == rest.npos && !rest.empty()) return Match{&route, rest, {}};
+  if (names_entry(shape) && slash == rest.npos && !rest.empty()) return Match{&route, {}, rest};
   if (shape.empty() && rest.empty()) return Match{&route, {}, {}};
   return std::nullopt;
 }
@@ -212,6 +215,12 @@ Checked<Named> read_target(const Match& match, std::string_view target, QueryPlu
   if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
   Named named{{}, std::move(parsed->query)};
   if (match.route->path.find('{') == std::string_view::npos) return named;
+  if (names_entry(match.route->path.substr(match.route->path.find('{')))) {
+    Result<std::string> entry = percent_decode(match.key);
+    if (!entry) return bad_target(entry.error().message);
+    named.name.key = *std::move(entry);
+    return named;
+  }
   Checked<kv::KeyName> name = decode_name(match, *std::move(query_key));
   if (!name) return name.error();
   named.name = *std::move(name);

@@ -127,10 +127,13 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
     if (cursor->generation != bucket.generation) co_return dropped();
     run.first = false;
     by_token = !cursor->by_key;
-    std::string& place = by_token          ? walk.position
-                         : request.reverse ? run.filter.end
-                                           : run.filter.start;
-    place = std::move(cursor->position);
+    // A client can forge a cursor, so it may only narrow the range that was authorized.
+    if (by_token)
+      walk.position = std::move(cursor->position);
+    else if (request.reverse)
+      run.filter.end = smaller_end(request.end, cursor->position);
+    else
+      run.filter.start = std::max(request.start, cursor->position);
   }
   const std::string& delimiter = bucket.placement;
   if (!delimiter.empty() && request.prefix.find(delimiter) != std::string::npos)

@@ -12,6 +12,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_identity(out, instruments_, *vitals);
   write_statistics(out, instruments_.statistics);
   write_http(out, traffic_.answers);
+  write_access(out, instruments_);
   write_traces(out, traffic_.spans);
   write_cluster(out, instruments_);
   write_clocks(out, instruments_, *clocks_.offsets());

@@ -17,6 +17,10 @@
 #include <string>
 #include <vector>
 
+namespace ouro::security {
+class AccessControl;
+}
+
 namespace ouro::api {
 
 /// Never changes once the node serves; all of it outlives whoever reads it.
@@ -39,6 +43,7 @@ struct Instruments {
   std::function<std::vector<NodeFault>()> faults{};
   std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
+  const security::AccessControl* access = nullptr;
 };
 
 }  // namespace ouro::api

@@ -17,10 +17,13 @@ info:
     In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
     Repr-Digest. A header that would change the meaning of a request, such as If-Match or Idempotency-Key, is rejected with
     400 by operations that cannot obey it.
+
+    A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
+    the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://localhost:7070
-security: []
+security: [{ token: [] }, { certificate: [] }, {}]
 tags:
   - { name: values, description: Operations on one key. }
   - { name: scans, description: "Scans, batches and watches." }
@@ -28,6 +31,7 @@ tags:
   - { name: ring, description: Data placement. }
   - { name: cluster, description: "Membership and topology changes." }
   - { name: repair, description: Hinted handoff and anti-entropy. }
+  - { name: auth, description: "Users, roles and tokens." }
   - { name: node, description: "Health, statistics and configuration." }
 
 # Removed from the served document.
@@ -464,6 +468,10 @@ paths:
     post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compaction:
     get: { operationId: get_compaction, tags: [node], summary: "Progress of the latest compaction started by POST /v1/compact", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/encryption:
+    get: { operationId: get_encryption, tags: [node], summary: "Encryption at rest: whether it is enabled, the files and bytes under each master key, and the state of the latest rewrite", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/encryption/rewrite:
+    post: { operationId: rewrite_encryption, tags: [node], summary: "Reload the master keys and start rewriting the files that are plain or under an old key; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/history:
     get:
       operationId: get_history
@@ -474,6 +482,164 @@ paths:
         - { name: series, in: query, schema: { type: string } }
         - { name: step, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
       responses: *nodes
+
+  /v1/auth/whoami:
+    get:
+      operationId: get_whoami
+      tags: [auth]
+      summary: Get the caller and its grants
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/WhoAmI" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/can:
+    get:
+      operationId: get_access_decision
+      tags: [auth]
+      summary: Explain whether a user may do something
+      parameters:
+        - { name: user, in: query, schema: { type: string }, description: "The default is the caller. Another user needs the verb auth." }
+        - { name: verb, in: query, required: true, schema: { type: string }, description: "One of the verbs." }
+        - { name: bucket, in: query, schema: { type: string }, description: "Not needed for cluster-wide verbs." }
+        - { name: key, in: query, schema: { type: string }, description: "Without it, the question is about the whole bucket." }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessDecision" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/roles:
+    get:
+      operationId: get_roles
+      tags: [auth]
+      summary: List the roles
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Roles" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/roles/{name}:
+    parameters: [{ name: name, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_role
+      tags: [auth]
+      summary: Get a role
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_role
+      tags: [auth]
+      summary: Create or replace a role
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_role
+      tags: [auth]
+      summary: Delete a role and take it from its users
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/users:
+    get:
+      operationId: get_users
+      tags: [auth]
+      summary: List the users
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Users" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/users/{name}:
+    parameters: [{ name: name, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_user
+      tags: [auth]
+      summary: Get a user
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_user
+      tags: [auth]
+      summary: Create or replace a user
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_user
+      tags: [auth]
+      summary: Delete a user and revoke its tokens
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/tokens:
+    get:
+      operationId: get_tokens
+      tags: [auth]
+      summary: List the tokens without their secrets
+      parameters:
+        - { name: user, in: query, schema: { type: string }, description: "Only the tokens of this user." }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Tokens" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: create_token
+      tags: [auth]
+      summary: Create a token
+      description: Only this response shows the token. The cluster stores its hash.
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/TokenRequest" } } } }
+      responses:
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/tokens/{id}:
+    parameters: [{ name: id, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_token
+      tags: [auth]
+      summary: Get a token without its secret
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: revoke_token
+      tags: [auth]
+      summary: Revoke a token
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/status:
+    get: { operationId: get_access_status, tags: [auth], summary: "Get each node's mode, revision and count of anonymous requests", responses: *nodes }
+  /v1/auth/export:
+    get:
+      operationId: export_access
+      tags: [auth]
+      summary: Get all users and stored roles, without tokens
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessPolicy" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/import:
+    post:
+      operationId: import_access
+      tags: [auth]
+      summary: Create or replace users and roles atomically
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/AccessPolicy" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
 
   /:
     get:
@@ -487,6 +653,7 @@ paths:
   /livez:
     get: &health
       operationId: get_livez
+      security: []
       tags: [node]
       summary: Liveness probe
       parameters: [{ name: verbose, in: query, allowEmptyValue: true, schema: { type: string }, description: Include the result of every check. }]
@@ -501,6 +668,7 @@ paths:
   /ui/:
     get: &page
       operationId: get_dashboard
+      security: []
       tags: [node]
       summary: The dashboard
       description: Query parameters are interpreted by the page.
@@ -535,6 +703,9 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
 
 components:
+  securitySchemes:
+    token: { type: http, scheme: bearer, description: A token from POST /v1/auth/tokens. }
+    certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" } }
     key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long." }
@@ -597,6 +768,80 @@ components:
         needed: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
         trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
+    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth] }
+    Pending: { type: array, items: { type: string }, description: "In the response to a change: the nodes that have not applied it." }
+    Grant:
+      type: object
+      required: [verbs]
+      properties:
+        bucket: { type: string, description: 'A name, or "*" for all buckets. Absent if all verbs are cluster-wide.' }
+        prefix: { type: string, description: "Only the keys that begin with it. The default is all keys." }
+        prefix_base64: { type: string, description: A prefix that is not UTF-8. }
+        verbs: { type: array, items: { $ref: "#/components/schemas/Verb" } }
+    Role:
+      type: object
+      required: [grants]
+      properties:
+        name: { type: string }
+        builtin: { type: boolean }
+        grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
+        pending: { $ref: "#/components/schemas/Pending" }
+    User:
+      type: object
+      required: [roles]
+      properties:
+        name: { type: string }
+        roles: { type: array, items: { type: string } }
+        rate_limit: { type: integer, minimum: 0, description: "Requests per second on each node; 0 or absent for no limit." }
+        pending: { $ref: "#/components/schemas/Pending" }
+    TokenRequest:
+      type: object
+      required: [user]
+      properties:
+        user: { type: string }
+        ttl: { type: integer, minimum: 1, description: "Seconds. Without it the token does not expire." }
+    Token:
+      type: object
+      required: [id, user, created]
+      properties:
+        id: { $ref: "#/components/schemas/Hex16" }
+        user: { type: string }
+        created: { $ref: "#/components/schemas/Time" }
+        expires: { $ref: "#/components/schemas/Time" }
+        token: { type: string, description: Only in the response to its creation. }
+        pending: { $ref: "#/components/schemas/Pending" }
+    Roles: { type: object, required: [roles], properties: { roles: &roles { type: array, items: { $ref: "#/components/schemas/Role" } } } }
+    Users: { type: object, required: [users], properties: { users: &users { type: array, items: { $ref: "#/components/schemas/User" } } } }
+    Tokens: { type: object, required: [tokens], properties: { tokens: { type: array, items: { $ref: "#/components/schemas/Token" } } } }
+    AccessPolicy: { type: object, properties: { roles: *roles, users: *users } }
+    AccessChange:
+      type: object
+      required: [pending]
+      properties:
+        roles: { type: integer, description: The number of imported roles. }
+        users: { type: integer, description: The number of imported users. }
+        pending: { $ref: "#/components/schemas/Pending" }
+    AccessDecision:
+      type: object
+      required: [allowed, reason]
+      properties:
+        allowed: { type: boolean }
+        reason: { type: string }
+        role: { type: string }
+        grant: { $ref: "#/components/schemas/Grant" }
+    WhoAmI:
+      type: object
+      required: [mode, user, via, roles, grants, verbs]
+      properties:
+        mode: { enum: ["off", permissive, required] }
+        user: { type: [string, "null"] }
+        via: { enum: [token, certificate, anonymous] }
+        token_id: { $ref: "#/components/schemas/Hex16" }
+        expires: { $ref: "#/components/schemas/Time" }
+        roles: { type: array, items: { type: string } }
+        grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
+        verbs: { type: array, items: { $ref: "#/components/schemas/Verb" }, description: Every verb that is granted on anything. }
+        rate_limit: { type: integer }
     Health:
       type: object
       required: [status]

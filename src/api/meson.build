@@ -90,6 +90,7 @@ api = declare_dependency(
     'http/request_body.cpp',
     'monitoring/documents/used_buckets_json.cpp',
     'monitoring/documents/compaction_json.cpp',
+    'monitoring/documents/encryption_json.cpp',
     'admin/access_json.cpp',
     'admin/access_request_json.cpp',
     'admin/access_routes.cpp',

@@ -120,6 +120,9 @@ constexpr std::array table{
     Route{get, "/v1/slow", monitors, get_document, "node"},
     Route{get, "/v1/used-buckets", allow::cluster({Verb::monitor, Verb::backup}), get_used_buckets,
           "node cursor"},
+    Route{get, "/v1/encryption", allow::cluster({Verb::monitor, Verb::backup}), get_document,
+          "node"},
+    Route{post, "/v1/encryption/rewrite", operators, get_document, "node"},
 };
 
 }  // namespace

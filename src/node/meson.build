@@ -30,5 +30,6 @@ node = declare_dependency(
     'bootstrap/prober.cpp',
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',
+    'node_access.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -48,7 +48,7 @@ function problems(place, value) {
 
 const patterns = Object.keys(contract.paths).map((path) => ({
   path,
-  pattern: new RegExp("^" + path.replace("{key}", "(?:.+)").replace("{bucket}", "[^/]+") + "$", "s"),
+  pattern: new RegExp("^" + path.replace("{key}", "(?:.+)").replace(/\{\w+\}/g, "[^/]+") + "$", "s"),
 }));
 // The most specific first: a key may look like anything.
 patterns.sort((a, b) => b.path.split("{")[0].length - a.path.split("{")[0].length || b.path.length - a.path.length);

@@ -56,7 +56,8 @@ Result<std::vector<StoredObject>> list_all(ObjectStore& store, Environment& envi
   std::vector<StoredObject> objects;
   std::string next;
   do {
-    Result<ObjectListing> page = with_retries(environment, [&] { return store.list(folder, next); });
+    Result<ObjectListing> page =
+        with_retries(environment, [&] { return store.list(folder, next); });
     if (!page) return page.error();
     std::ranges::move(page->objects, std::back_inserter(objects));
     next = std::move(page->next);
@@ -99,9 +100,9 @@ Status DestinationLock::acquire(LockMode mode) {
     if (!rivals) return rivals.error();
     if (rivals->empty()) return {};
     if (seen.empty())
-      environment_.notify(fmt::format(
-          "waiting for {}: the lock of a run that was killed expires after {} s",
-          rivals->front().name, ttl_in_name(rivals->front().name).value_or(0)));
+      environment_.notify(
+          fmt::format("waiting for {}: the lock of a run that was killed expires after {} s",
+                      rivals->front().name, ttl_in_name(rivals->front().name).value_or(0)));
     for (const StoredObject& rival : *rivals)
       if (seen.try_emplace(rival.name, rival.modified).first->second != rival.modified ||
           seen.size() > rivals_max)

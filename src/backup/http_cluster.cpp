@@ -41,7 +41,8 @@ Status status_of(const Result<std::string>& response) {
 
 /// Applies `read` to the JSON of a response.
 template <class T>
-Result<T> parse_response(const Result<std::string>& response, T (*read)(const nlohmann::json&)) try {
+Result<T> parse_response(const Result<std::string>& response,
+                         T (*read)(const nlohmann::json&)) try {
   if (!response) return response.error();
   return read(nlohmann::json::parse(*response));
 } catch (const std::exception&) {
@@ -126,15 +127,17 @@ class HttpCluster final : public Cluster {
   }
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {
-    const std::string target = fmt::format("{}?generation={}{}", bucket_path("records", batch.bucket),
-                                           batch.generation, batch.repeated ? "&repeated=1" : "");
+    const std::string target =
+        fmt::format("{}?generation={}{}", bucket_path("records", batch.bucket), batch.generation,
+                    batch.repeated ? "&repeated=1" : "");
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),
         [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });
   }
 
  private:
-  Result<std::string> send(const char* method, const std::string& target, std::string_view body = {},
+  Result<std::string> send(const char* method, const std::string& target,
+                           std::string_view body = {},
                            const char* content_type = "application/json") {
     std::vector<std::pair<std::string, std::string>> fields;
     if (!body.empty()) fields.emplace_back("Content-Type", content_type);

@@ -29,7 +29,10 @@ class Repository {
   /// `keys` is null if the user gave none.
   Repository(ObjectStore& store, Environment& environment, const Keyring* keys,
              std::chrono::seconds lock_ttl)
-      : store_(store), environment_(environment), keys_(keys), lock_(store, environment, lock_ttl) {}
+      : store_(store),
+        environment_(environment),
+        keys_(keys),
+        lock_(store, environment, lock_ttl) {}
 
   Environment& environment() { return environment_; }
   DestinationLock& lock() { return lock_; }

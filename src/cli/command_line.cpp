@@ -453,7 +453,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
 
 std::string node_by_default() {
   const std::string named = environment("OURO_NODE");
-  return named.empty() ? std::string(default_node) : named;
+  return named.empty() ? std::string(default_node_url) : named;
 }
 
 Command parse_command_line(std::vector<std::string> arguments) {

@@ -159,7 +159,7 @@ using Command =
     std::variant<Usage, ServeCommand, DemoCommand, DemoControlCommand, KeyCommand, RingCommand,
                  ClusterCommand, RecoverCommand, EngineCommand, VersionCommand, OtherCommand>;
 
-constexpr std::string_view default_node = "http://127.0.0.1:7070";
+constexpr std::string_view default_node_url = "http://127.0.0.1:7070";
 
 /// Whom commands ask that do not say it: OURO_NODE, or the usual port here. (Not by CLI11's own
 /// means: those let the variable win over --node where commands share a value.)

@@ -73,7 +73,7 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   if (const Status token = load_token(flags, connection); !token) return token.error();
 
   const bool by_default =
-      !flags.node_given && nodes == default_node && environment("OURO_NODE").empty();
+      !flags.node_given && nodes == default_node_url && environment("OURO_NODE").empty();
   const bool has_tls_files = !credentials.ca_file.empty() || !credentials.cert_file.empty();
   const auto uses_tls = [&](std::string_view host) {
     return has_tls_files || (!credentials.token.empty() && !cluster::is_loopback(host));

@@ -81,7 +81,8 @@ Result<std::string> open_object(const Envelope& envelope, const MasterKey* key) 
     return damaged_object("it has another encryption key than its backup");
   if (key == nullptr) return decompress(envelope.payload);
   std::string frame(envelope.payload);
-  if (frame.size() < Aead::tag_size || !cipher_of(*key, envelope.salt).open(0, envelope.head, frame))
+  if (frame.size() < Aead::tag_size ||
+      !cipher_of(*key, envelope.salt).open(0, envelope.head, frame))
     return damaged_object("it fails authentication");
   frame.resize(frame.size() - Aead::tag_size);
   return decompress(frame);

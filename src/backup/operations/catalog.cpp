@@ -64,7 +64,9 @@ Result<std::string> find_backup(const std::vector<std::string>& ids, const std::
 
 Result<std::string> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster) {
   if (catalog.empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
-  const auto is_own = [cluster](const CatalogEntry& entry) { return entry.summary.cluster == cluster; };
+  const auto is_own = [cluster](const CatalogEntry& entry) {
+    return entry.summary.cluster == cluster;
+  };
   const bool has_own = std::ranges::any_of(catalog, is_own);
   auto newest = catalog.rbegin();
   while (has_own && newest->damage.empty() && !is_own(*newest)) ++newest;
@@ -79,7 +81,8 @@ Result<std::string> latest_backup(const std::vector<CatalogEntry>& catalog, std:
   return newest->summary.id;
 }
 
-std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog, std::size_t keep) {
+std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
+                                         std::size_t keep) {
   std::map<std::uint64_t, std::size_t> kept;  // complete backups by cluster
   std::vector<std::string> expired;
   for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {

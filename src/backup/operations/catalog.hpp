@@ -44,6 +44,7 @@ Result<std::string> find_backup(const std::vector<std::string>& ids, const std::
 Result<std::string> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster);
 
 /// The ids that are older than the newest `keep` complete backups of their cluster.
-std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog, std::size_t keep);
+std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
+                                         std::size_t keep);
 
 }  // namespace ouro::backup

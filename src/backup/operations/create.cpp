@@ -80,7 +80,8 @@ class BackupRun {
  private:
   Status check_encryption() {
     if (repository_.active_key() != nullptr || options_.allow_unencrypted) return {};
-    const Result<bool> encrypts = with_retries(environment_, [&] { return cluster_.encrypts_at_rest(); });
+    const Result<bool> encrypts =
+        with_retries(environment_, [&] { return cluster_.encrypts_at_rest(); });
     if (!encrypts) return encrypts.error();
     if (!*encrypts) return {};
     return Error{ErrorCode::invalid_argument,
@@ -95,7 +96,8 @@ class BackupRun {
     start_time_ = summary_.started = info->time;
     summary_.cluster = info->id;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
-    if (const Status loaded = options_.resume ? load_checkpoint() : Status(); !loaded) return loaded;
+    if (const Status loaded = options_.resume ? load_checkpoint() : Status(); !loaded)
+      return loaded;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
@@ -135,18 +137,22 @@ class BackupRun {
     Result<std::vector<std::string>> listed = list_buckets();
     if (!listed) return listed.error();
     std::vector<std::string> names = *std::move(listed);
-    std::erase_if(buckets_, [&](const auto& entry) { return !std::ranges::binary_search(names, entry.first); });
+    std::erase_if(buckets_, [&](const auto& entry) {
+      return !std::ranges::binary_search(names, entry.first);
+    });
     for (int attempt = 1; !names.empty(); ++attempt) {
       if (attempt > bucket_attempts_max)
-        return about_bucket(names.front(), {ErrorCode::busy, "it changed or lost its cut in every attempt"});
+        return about_bucket(names.front(),
+                            {ErrorCode::busy, "it changed or lost its cut in every attempt"});
       tasks_.clear();
       Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
         return note_outcome(names[i], plan_bucket(names[i]));
       });
       if (!status) return status;
-      status = run_parallel(tasks_.size(), options_.workers, [&](std::size_t i, const auto& cancelled) {
-        return note_outcome(tasks_[i].bucket.name, read_segment(tasks_[i], cancelled));
-      });
+      status =
+          run_parallel(tasks_.size(), options_.workers, [&](std::size_t i, const auto& cancelled) {
+            return note_outcome(tasks_[i].bucket.name, read_segment(tasks_[i], cancelled));
+          });
       if (!status) return status;
       names.assign(restarts_.begin(), restarts_.end());
       for (const std::string& name : std::exchange(restarts_, {})) buckets_.erase(name);
@@ -165,7 +171,8 @@ class BackupRun {
 
   /// Reads a small bucket at once, and adds the tasks for any other.
   Status plan_bucket(const std::string& name) {
-    const Result<BucketState> state = with_retries(environment_, [&] { return cluster_.bucket(name, false); });
+    const Result<BucketState> state =
+        with_retries(environment_, [&] { return cluster_.bucket(name, false); });
     if (!state) return state.error();
     BucketBackup bucket{state->info};
     if (const Status kept = keep_finished(bucket); !kept) return kept;
@@ -189,13 +196,15 @@ class BackupRun {
   Status keep_finished(BucketBackup& bucket) {
     BucketBackup earlier;
     update([&] {
-      if (const auto found = buckets_.find(bucket.info.name); found != buckets_.end()) earlier = found->second;
+      if (const auto found = buckets_.find(bucket.info.name); found != buckets_.end())
+        earlier = found->second;
     });
     if (earlier.info.generation != bucket.info.generation) return {};
     for (Segment& segment : earlier.segments) {
       Status intact;
       for (std::size_t i = 0; intact && i < segment.chunks.size(); ++i)
-        intact = environment_.interrupted() ? interruption() : repository_.check_chunk(segment.chunks[i]);
+        intact = environment_.interrupted() ? interruption()
+                                            : repository_.check_chunk(segment.chunks[i]);
       if (!intact && !is_damage(intact.error())) return intact;
       if (!intact) continue;
       update([&] { report_.chunks_reused += segment.chunks.size(); });
@@ -214,7 +223,8 @@ class BackupRun {
       for (RecordIterator each(page->records); each.next() && request.limit > 0;) --request.limit;
       records += page->records;
       request.cursor = page->cursor;
-      if (!page->cursor.empty() && request.limit > 0 && records.size() < small_bucket_size) continue;
+      if (!page->cursor.empty() && request.limit > 0 && records.size() < small_bucket_size)
+        continue;
       page->records = std::move(records);
       return page;
     }
@@ -306,10 +316,12 @@ class BackupRun {
   Manifest manifest_so_far() {
     const std::lock_guard lock(mutex_);
     Manifest manifest{summary_};
-    manifest.summary.finished = start_time_ + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
+    manifest.summary.finished =
+        start_time_ + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
     manifest.summary.missed.assign(missed_.begin(), missed_.end());
     for (const auto& [name, bucket] : buckets_) {
-      const bool has_keys = std::ranges::any_of(bucket.segments, [](const Segment& s) { return s.keys > 0; });
+      const bool has_keys =
+          std::ranges::any_of(bucket.segments, [](const Segment& s) { return s.keys > 0; });
       if (!has_keys && !bucket.info.configured) continue;  // it no longer exists
       std::ranges::sort(manifest.buckets.emplace_back(bucket).segments, {},
                         [](const Segment& segment) { return segment.range.first; });
@@ -322,12 +334,14 @@ class BackupRun {
   void save_checkpoint() {
     const Manifest manifest = manifest_so_far();
     if (manifest.summary.keys == 0) return;
-    static_cast<void>(repository_.put(checkpoint_name(summary_.cluster),
-                                      seal_manifest(manifest, repository_.active_key(), environment_)));
+    static_cast<void>(
+        repository_.put(checkpoint_name(summary_.cluster),
+                        seal_manifest(manifest, repository_.active_key(), environment_)));
   }
 
   Status finish() {
-    const Result<std::string> access = with_retries(environment_, [&] { return cluster_.export_access(); });
+    const Result<std::string> access =
+        with_retries(environment_, [&] { return cluster_.export_access(); });
     if (!access) return access.error();
     // The era is read last, so that no cut has a higher one.
     const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });

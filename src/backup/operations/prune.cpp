@@ -14,7 +14,8 @@ namespace {
 /// Removes the chunks of a manifest or checkpoint from the sorted `candidates`.
 void spare_chunks(std::vector<Digest> used, std::vector<Digest>& candidates) {
   std::ranges::sort(used);
-  std::erase_if(candidates, [&used](const Digest& id) { return std::ranges::binary_search(used, id); });
+  std::erase_if(candidates,
+                [&used](const Digest& id) { return std::ranges::binary_search(used, id); });
 }
 
 /// Spares the chunks of interrupted backups, and returns the checkpoints that are of no use: those
@@ -27,8 +28,11 @@ Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
     newest[checkpoint_name(entry.summary.cluster)] = sequence_of(entry.summary.id).value_or(0);
   std::vector<std::string> names, useless;
   const Status listed = repository.for_each("checkpoints/", [&names](const StoredObject& object) {
-    const bool hexadecimal = object.name.find_first_not_of("0123456789abcdef", object.name.find('/') + 1) == std::string::npos;
-    if (hexadecimal && object.name.size() == checkpoint_name(0).size()) names.push_back(object.name);
+    const bool hexadecimal =
+        object.name.find_first_not_of("0123456789abcdef", object.name.find('/') + 1) ==
+        std::string::npos;
+    if (hexadecimal && object.name.size() == checkpoint_name(0).size())
+      names.push_back(object.name);
   });
   if (!listed) return listed.error();
   for (const std::string& name : names) {
@@ -73,7 +77,8 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
     Result<ManifestIndex> index = repository.read_index(manifest_name(entry.summary.id));
     if (!index)
       return Error{index.error().code,
-                   index.error().message + "; nothing was deleted, because the chunks of that backup are unknown"};
+                   index.error().message +
+                       "; nothing was deleted, because the chunks of that backup are unknown"};
     report.kept.push_back(entry.summary.id);
     spare_chunks(std::move(index->chunks), unused);
   }
@@ -84,7 +89,8 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
 
   std::ranges::transform(report.deleted, std::back_inserter(*names), manifest_name);
   std::ranges::copy(inventory->partials, std::back_inserter(*names));
-  Status status = delete_objects(repository, names->size(), 1, [&](std::size_t i) { return (*names)[i]; });
+  Status status =
+      delete_objects(repository, names->size(), 1, [&](std::size_t i) { return (*names)[i]; });
   if (status)
     status = delete_objects(repository, unused.size(), options.workers,
                             [&](std::size_t i) { return chunk_name(unused[i]); });

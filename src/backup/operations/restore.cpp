@@ -63,7 +63,9 @@ class RestoreRun {
     return with_retries(environment_, attempt);
   }
 
-  std::string journal_object() const { return journal_name(info_.id, options_.buckets, options_.rename); }
+  std::string journal_object() const {
+    return journal_name(info_.id, options_.buckets, options_.rename);
+  }
 
   Status choose_backup(const std::vector<std::string>& ids) {
     Result<std::string> id = std::string();
@@ -83,7 +85,8 @@ class RestoreRun {
     const Result<std::string> object = repository_.get(journal_object());
     if (!object) return is_damage(object.error()) ? Status() : object.error();
     const Result<RestoreJournal> journal = open_journal(*object);
-    if (!journal || !is_recent(*journal, info_.time) || std::ranges::count(ids, journal->backup) == 0 ||
+    if (!journal || !is_recent(*journal, info_.time) ||
+        std::ranges::count(ids, journal->backup) == 0 ||
         (!wanted.empty() && wanted != journal->backup))
       return {};
     if (const Status opened = open_backup(journal->backup); !opened) return opened;
@@ -110,13 +113,15 @@ class RestoreRun {
 
   Result<std::vector<BucketState>> targets(bool check_empty) {
     std::vector<BucketState> states(manifest_.buckets.size());
-    const Status read = run_parallel(states.size(), options_.workers, [&](std::size_t i, const auto&) -> Status {
-      const std::string& name = manifest_.buckets[i].info.name;
-      const Result<BucketState> state = retried([&] { return cluster_.bucket(name, check_empty); });
-      if (!state) return cannot_restore(name, state.error());
-      states[i] = *state;
-      return {};
-    });
+    const Status read =
+        run_parallel(states.size(), options_.workers, [&](std::size_t i, const auto&) -> Status {
+          const std::string& name = manifest_.buckets[i].info.name;
+          const Result<BucketState> state =
+              retried([&] { return cluster_.bucket(name, check_empty); });
+          if (!state) return cannot_restore(name, state.error());
+          states[i] = *state;
+          return {};
+        });
     if (!read) return read.error();
     return states;
   }
@@ -141,11 +146,13 @@ class RestoreRun {
                    fmt::format("not empty: bucket {}; nothing was changed. Pass --yes to replace "
                                "the contents, or restore one bucket under another name with --as",
                                fmt::join(occupied, ", "))};
-    const auto problems = ChunkVerifier(repository_, options_.workers).verify(manifest_.buckets, key_);
+    const auto problems =
+        ChunkVerifier(repository_, options_.workers).verify(manifest_.buckets, key_);
     if (!problems) return problems.error();
     if (problems->empty()) return repository_.lock().confirm();
     for (const std::string& problem : *problems) environment_.notify(problem);
-    return Error{ErrorCode::corruption, "backup " + journal_.backup + " is damaged; nothing was changed"};
+    return Error{ErrorCode::corruption,
+                 "backup " + journal_.backup + " is damaged; nothing was changed"};
   }
 
   Status prepare_buckets() {
@@ -153,10 +160,12 @@ class RestoreRun {
     if (!states) return states.error();
     Status status = check_replacement(*states);
     // These two can be refused, so they come before anything is deleted.
-    const bool has_strong = std::ranges::any_of(manifest_.buckets, [](const auto& b) { return b.info.strong; });
+    const bool has_strong =
+        std::ranges::any_of(manifest_.buckets, [](const auto& b) { return b.info.strong; });
     if (status && manifest_.era > 0 && (has_strong || options_.buckets.empty()))
       status = retried([&] { return cluster_.raise_era(manifest_.era); });
-    if (status && options_.access) status = retried([&] { return cluster_.import_access(manifest_.access); });
+    if (status && options_.access)
+      status = retried([&] { return cluster_.import_access(manifest_.access); });
     if (!status) return status;
     for (std::size_t i = 0; i < states->size(); ++i)
       if (status = prepare(manifest_.buckets[i].info, (*states)[i]); !status)
@@ -171,8 +180,9 @@ class RestoreRun {
     const Result<FittedProperties> properties = fit_properties(bucket, info_.nodes);
     if (!properties) return properties.error();
     if (properties->lowered)
-      environment_.notify(fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
-                                      bucket.name, info_.nodes));
+      environment_.notify(
+          fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
+                      bucket.name, info_.nodes));
     const Preparation steps = prepare_bucket(bucket, properties->loading, target);
     Status status;
     if (steps.drop || steps.truncate)
@@ -190,10 +200,11 @@ class RestoreRun {
     const std::size_t first = std::min<std::size_t>(journal_.done, tasks_.size());
     const std::uint64_t maybe_begun = journal_.started;
     for (std::size_t i = first; i < tasks_.size(); ++i) total_ += tasks_[i].size;
-    Status status = run_parallel(tasks_.size() - first, options_.workers, [&](std::size_t i, const auto& cancelled) {
-      const Status noted = note_start(first + i);
-      return noted ? load_chunk(tasks_[first + i], first + i < maybe_begun, cancelled) : noted;
-    });
+    Status status = run_parallel(
+        tasks_.size() - first, options_.workers, [&](std::size_t i, const auto& cancelled) {
+          const Status noted = note_start(first + i);
+          return noted ? load_chunk(tasks_[first + i], first + i < maybe_begun, cancelled) : noted;
+        });
     // If this fails, the next run only repeats more chunks.
     if (!status || !report_.problems.empty()) static_cast<void>(save_journal());
     return status;
@@ -212,7 +223,8 @@ class RestoreRun {
   Status save_journal() {
     if (!writable_) return {};
     while (journal_.done < tasks_.size() && tasks_[journal_.done].restored) ++journal_.done;
-    journal_.saved = info_.time + static_cast<WallTime>((environment_.elapsed() - began_) / std::chrono::microseconds(1));
+    journal_.saved = info_.time + static_cast<WallTime>((environment_.elapsed() - began_) /
+                                                        std::chrono::microseconds(1));
     return repository_.put(journal_object(), seal_journal(journal_, environment_));
   }
 
@@ -233,7 +245,8 @@ class RestoreRun {
       if (cancelled) return interruption();
       bool again = repeated;
       const Result<std::uint64_t> left_out = retried([&] {
-        return cluster_.write({bucket, journal_.generations[task.bucket], part, std::exchange(again, true)});
+        return cluster_.write(
+            {bucket, journal_.generations[task.bucket], part, std::exchange(again, true)});
       });
       if (!left_out) return cannot_restore(bucket, left_out.error());
       expired += *left_out;
@@ -252,11 +265,13 @@ class RestoreRun {
       const Result<FittedProperties> properties = fit_properties(bucket.info, info_.nodes);
       if (!properties) return properties.error();
       if (properties->final == properties->loading || !report_.problems.empty()) continue;
-      const Status set = retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
+      const Status set =
+          retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
       if (!set) return cannot_restore(bucket.info.name, set.error());
     }
     if (report_.resumed && options_.access)
-      if (const Status set = retried([&] { return cluster_.import_access(manifest_.access); }); !set)
+      if (const Status set = retried([&] { return cluster_.import_access(manifest_.access); });
+          !set)
         return set;
     return writable_ && report_.problems.empty() ? repository_.remove(journal_object()) : Status();
   }

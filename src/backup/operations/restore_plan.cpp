@@ -32,7 +32,8 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
   constexpr std::uint64_t strong_value_max = std::uint64_t{1} << 20;
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
-    return Error{ErrorCode::corruption, "the properties of bucket " + bucket.name + " are not JSON"};
+    return Error{ErrorCode::corruption,
+                 "the properties of bucket " + bucket.name + " are not JSON"};
   FittedProperties fitted;
   for (const char* const name : {"r", "w", "pr", "pw"}) {
     const auto quorum = properties.find(name);

@@ -45,12 +45,13 @@ Result<std::vector<std::string>> ChunkVerifier::verify(const std::vector<BucketB
   for (const BucketBackup& bucket : buckets)
     for (const Segment& segment : bucket.segments)
       for (const Digest& id : segment.chunks)
-        if (!known_[id].empty()) problems.push_back("bucket " + bucket.info.name + ": " + known_[id]);
+        if (!known_[id].empty())
+          problems.push_back("bucket " + bucket.info.name + ": " + known_[id]);
   return problems;
 }
 
-Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository, const std::string& wanted,
-                                                   unsigned workers) {
+Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
+                                                   const std::string& wanted, unsigned workers) {
   Result<std::vector<std::string>> ids = repository.backup_ids();
   if (!ids) return ids.error();
   if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};

@@ -13,7 +13,8 @@ namespace ouro::backup {
 /// Verifies each chunk once, however many backups use it.
 class ChunkVerifier {
  public:
-  ChunkVerifier(Repository& repository, unsigned workers) : repository_(repository), workers_(workers) {}
+  ChunkVerifier(Repository& repository, unsigned workers)
+      : repository_(repository), workers_(workers) {}
 
   /// Returns one sentence for each damaged or missing chunk of the buckets. An error means that
   /// the destination could not be read.
@@ -33,7 +34,7 @@ struct VerifiedBackup {
 
 /// Verifies the backup that `wanted` names, or all if it is empty. A backup whose key is not given
 /// has that as its problem; if that applies to all, it is an invalid_argument error.
-Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository, const std::string& wanted,
-                                                   unsigned workers);
+Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
+                                                   const std::string& wanted, unsigned workers);
 
 }  // namespace ouro::backup

@@ -8,11 +8,14 @@
 namespace ouro::backup {
 namespace {
 
-Error bad_location(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
+Error bad_location(std::string message) {
+  return {ErrorCode::invalid_argument, std::move(message)};
+}
 
 bool is_plain_name(std::string_view name, std::string_view punctuation) {
   return !name.empty() && std::ranges::all_of(name, [punctuation](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.find(c) != punctuation.npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           punctuation.find(c) != punctuation.npos;
   });
 }
 
@@ -26,7 +29,8 @@ Result<net::HttpClientRequest> parse_s3_endpoint(std::string_view url, const std
   if (!nodes || nodes->size() != 1 || url.find("://") == url.npos)
     return bad_location("the S3 endpoint must be https://HOST[:PORT] or http://HOST[:PORT]");
   const client::Endpoint& node = nodes->front();
-  const bool has_port = url.find(':', url.find(node.host, url.find("://")) + node.host.size()) != url.npos;
+  const bool has_port =
+      url.find(':', url.find(node.host, url.find("://")) + node.host.size()) != url.npos;
   const std::uint16_t usual_port = node.tls ? 443 : 80;
   net::HttpClientRequest origin;
   origin.host = node.host;
@@ -81,7 +85,9 @@ Result<S3Credentials> parse_s3_credentials(std::string_view file, const std::str
     if (name == "aws_session_token") credentials.session_token = value;
   }
   if (credentials.access_key.empty() || credentials.secret_key.empty())
-    return bad_location("the S3 credentials file needs aws_access_key_id and aws_secret_access_key under [" + profile + "]");
+    return bad_location(
+        "the S3 credentials file needs aws_access_key_id and aws_secret_access_key under [" +
+        profile + "]");
   return credentials;
 }
 

@@ -48,8 +48,9 @@ Result<std::string> S3Store::send(net::HttpClientRequest request) {
   if (!response) return response.error();
   if (response->status == 200 || response->status == 204) return std::move(response->body);
   const S3Error error = parse_s3_error(response->body);
-  std::string message = fmt::format("S3 {} {}: status {}", request.method,
-                                    request.target.substr(0, request.target.find('?')), response->status);
+  std::string message =
+      fmt::format("S3 {} {}: status {}", request.method,
+                  request.target.substr(0, request.target.find('?')), response->status);
   if (!error.code.empty()) message += fmt::format(" {}: {}", error.code, error.message);
   const std::string_view region =
       error.region.empty() ? response->field("x-amz-bucket-region") : error.region;

@@ -74,7 +74,8 @@ Result<ObjectListing> parse_s3_listing(std::string_view xml) {
     listing.objects.push_back(std::exchange(object, {}));
   });
   if (truncated == "false") listing.next.clear();
-  if (!parsed || !complete || (truncated != "false" && (truncated != "true" || listing.next.empty())))
+  if (!parsed || !complete ||
+      (truncated != "false" && (truncated != "true" || listing.next.empty())))
     return Error{ErrorCode::corruption, "the response is not a complete ListObjectsV2 result"};
   return listing;
 }

@@ -48,14 +48,15 @@ void sign_request(net::HttpClientRequest& request, const S3Credentials& credenti
 
   const std::string day = time.substr(0, 8);
   const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
-  const std::string text = fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope,
-                                       to_hex(view_of(sha256(canonical))));
+  const std::string text =
+      fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, to_hex(view_of(sha256(canonical))));
   Digest key = hmac_sha256("AWS4" + credentials.secret_key, day);
   for (const std::string& part : {region, std::string("s3"), std::string("aws4_request"), text})
     key = hmac_sha256(view_of(key), part);
   request.fields.emplace_back(
-      "Authorization", fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}",
-                                   credentials.access_key, scope, names, to_hex(view_of(key))));
+      "Authorization",
+      fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}",
+                  credentials.access_key, scope, names, to_hex(view_of(key))));
 }
 
 }  // namespace ouro::backup

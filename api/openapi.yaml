@@ -393,6 +393,7 @@ paths:
       description: >-
         "replicas" also lists, with the role "fallback", the nodes that hold hints for the key and those that may hold some but did not respond.
         "log" lists up to 100 of the key's writes from the replica's dot log, each marked live or dead. Writes that all replicas have seen are removed from the log.
+        "hints" lists up to 100 hints for each target; "hints_complete" is false if there are more.
         "last_repair" is when a read repair, a hint or anti-entropy last changed this copy, or null if that has not happened since "repairs_known_since".
         "live" includes expired values that have not been dropped yet. With last-writer-wins, "lost" in "answer" lists the etags of losing values that are still stored.
       responses: *open

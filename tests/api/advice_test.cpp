@@ -47,6 +47,12 @@ TEST_CASE("a node that is short of descriptors or connections is named, with a r
   CHECK(said(situation, "connection_limit").text.starts_with("n2 "));
 }
 
+TEST_CASE("a change that cannot finish is to be aborted") {
+  Situation situation = healthy();
+  situation.change_stuck = true;
+  CHECK(said(situation, "change_stuck").fix == "ouro cluster abort");
+}
+
 TEST_CASE("a healthy cluster needs no advice") {
   CHECK(advise(healthy()).empty());
   CHECK(judge(healthy(), {}).status == "healthy");

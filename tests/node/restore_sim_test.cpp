@@ -40,6 +40,7 @@ class Run {
         workload_(cluster_, random_.next()),
         faults_(cluster_, random_.next()),
         majority_(std::min(3U, static_cast<unsigned>(cluster_.nodes().size())) / 2 + 1) {
+    workload_.add_timed_operations();
     expect_health("at first");
   }
 
@@ -87,7 +88,7 @@ class Run {
     const std::map<int, std::string> contexts = put_probes("restored", "abandoned");
 
     restart_all(
-        2s + Duration(random_.below(3)) * 24 * 3600'000'000'000,
+        2s + Duration(random_.below(3)) * 600'000'000'000,
         [this](NodeId machine) { faults_.roll_back(machine); }, rolling);
     expect_health("after the restore");
     const std::map<int, std::string> written = put_probes("restored", "kept");
@@ -153,9 +154,9 @@ class Run {
   void restart_all(Duration downtime, Meanwhile meanwhile, bool forced = false) {
     for (const NodeId machine : cluster_.nodes()) {
       cluster_.kill(machine);
-      cluster_.machine(machine).wall().jump(downtime);
       meanwhile(machine);
     }
+    cluster_.scheduler().run_for(downtime);
     if (forced) note(faults_.recover(faults_.by_position(cluster_.nodes()), true));
     for (const NodeId machine : cluster_.nodes()) cluster_.start(machine);
   }

@@ -261,6 +261,17 @@ TEST_CASE("a missing metadata quorum is reported and leaves the node ready") {
   CHECK(codes(detector, signs, 15s) == "not_registered");
 }
 
+TEST_CASE("lost metadata and another founding are reported and leave the node ready") {
+  SelfSigns signs;
+  signs.forgot = true;
+  FaultDetector detector(started);
+  CHECK(codes(detector, signs, 0s).empty());
+  CHECK(codes(detector, signs, 11s) == "metadata_lost");
+  signs.forgot = false;
+  signs.foreign_peer = "n2";
+  CHECK(codes(detector, signs, 12s) == "foreign_founding");
+}
+
 TEST_CASE("a node that is stuck at an old epoch is unready once it rejects requests") {
   SelfSigns signs;
   signs.epoch = 5;

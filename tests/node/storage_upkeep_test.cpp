@@ -264,6 +264,7 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   t.start(n1);
   t.pass(5s);
   CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  CHECK(t.first.says("/v1/kv/b?order=token", "copy is corrupt"));
   REQUIRE(t.first.compact_all());
   CHECK(t.first.says("/v1/compaction", "is corrupt and was skipped"));
   CHECK(t.wrong(n1, 1) <= 2);

@@ -193,13 +193,21 @@ std::string Workload::padded(const std::string& id) {
   return id + std::string(random_.below(300), '.');
 }
 
-std::vector<std::string> Workload::verify() {
+bool Workload::settle() {
   bool settled = cluster_.whole();
   for (int look = 0; look < 60 && !settled; ++look) {
     cluster_.scheduler().run_for(3s);
     settled = cluster_.whole();
   }
-  if (!settled) wrong_.push_back("not settled long after healing: " + cluster_.unsettled());
+  return settled;
+}
+
+std::vector<std::string> Workload::verify() {
+  if (!settle()) wrong_.push_back("not settled long after healing: " + cluster_.unsettled());
+  return verify_reads();
+}
+
+std::vector<std::string> Workload::verify_reads() {
   const auto ended = std::make_shared<bool>(false);
   asio::co_spawn(cluster_.scheduler().get_executor(), verify_all(),
                  [ended](std::exception_ptr escaped) {

@@ -41,6 +41,9 @@ class Workload {
   /// replica each, and returns what is wrong, a sentence each. Nothing is repaired by that: equal
   /// clocks must mean equal data (R16).
   std::vector<std::string> verify();
+  /// The two halves of verify(). settle() returns whether the cluster became whole.
+  bool settle();
+  std::vector<std::string> verify_reads();
 
   /// After verify(), where no nodes came or went: ends all nodes, and returns what is wrong on
   /// their disks. What a key has, with stamps and values that nobody is shown, must be the same in

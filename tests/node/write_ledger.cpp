@@ -4,6 +4,7 @@
 #include "sim/run.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -11,6 +12,7 @@ namespace ouro::node {
 namespace {
 
 constexpr Duration ledger_timeout = std::chrono::seconds(1);
+constexpr WallTime ledger_second = 1'000'000;
 
 kv::KeyName ledger_key(const std::string& key) { return {"ledger", key}; }
 
@@ -29,22 +31,50 @@ std::uint64_t WriteLedger::founding_of(NodeId machine) {
   return cluster_.state(machine)->founding_id;
 }
 
+kv::Put WriteLedger::request_of(const Entry& entry) {
+  kv::Put put{ledger_key(entry.key), SharedBytes(entry.key), "text/plain", {}, {}, Instant()};
+  put.ttl_seconds = entry.ttl_seconds;
+  if (entry.idempotent) put.terms.idempotency_key = entry.key;
+  return put;
+}
+
+WriteLedger::Expected WriteLedger::expected_of(const Entry& entry, WallTime began) {
+  if (entry.expected != Expected::present || entry.ttl_seconds == 0) return entry.expected;
+  const WallTime ttl = entry.ttl_seconds * ledger_second;
+  if (cluster_.clock().wall() + ledger_second < entry.sent + ttl) return Expected::present;
+  return began > entry.acknowledged + ttl + ledger_second ? Expected::absent : Expected::either;
+}
+
 bool WriteLedger::operate(NodeId machine) {
-  if (entries_.empty() || !random_.one_in(3)) return write(machine);
+  if (entries_.empty() || random_.one_in(2)) return write(machine);
   Entry& entry = entries_[random_.below(entries_.size())];
-  const bool removable =
-      entry.expected == Expected::present && entry.founding == founding_of(machine);
-  return removable ? remove(machine, entry) : write(machine);
+  if (entry.founding != founding_of(machine)) return write(machine);
+  if (entry.expected == Expected::present && !random_.one_in(3)) return remove(machine, entry);
+  // Only a write that every replica has seen is sure to be recognized by any coordinator.
+  const bool recognized =
+      entry.idempotent && entry.replicated && entry.expected != Expected::either;
+  return recognized ? retry(machine, entry) : write(machine);
 }
 
 bool WriteLedger::write(NodeId machine) {
-  const std::uint64_t founding = founding_of(machine);
-  const std::string key = "k" + std::to_string(next_key_++);
-  const auto written = await_answer(
-      cluster_, cluster_.put(machine, ledger_key(key), key, std::nullopt, ledger_timeout));
+  constexpr std::array<std::uint64_t, 6> ttls{0, 0, 0, 5, 30, 3600};
+  Entry entry{"k" + std::to_string(next_key_++), {}, founding_of(machine)};
+  entry.ttl_seconds = ttls[random_.below(ttls.size())];
+  entry.idempotent = random_.one_in(2);
+  entry.sent = cluster_.clock().wall();
+  const auto written =
+      await_answer(cluster_, cluster_.put(machine, request_of(entry), ledger_timeout));
   if (!written) return false;
-  entries_.push_back({key, written->context, founding, Expected::present, written->primaries});
+  entry.acknowledged = cluster_.clock().wall();
+  entry.context = written->context;
+  entry.copies = written->primaries;
+  entries_.push_back(std::move(entry));
   return true;
+}
+
+bool WriteLedger::retry(NodeId machine, const Entry& entry) {
+  return await_answer(cluster_, cluster_.put(machine, request_of(entry), ledger_timeout))
+      .has_value();
 }
 
 bool WriteLedger::remove(NodeId machine, Entry& entry) {
@@ -78,14 +108,16 @@ std::vector<std::string> WriteLedger::verify(NodeId machine, unsigned r) {
   const std::string through = " (through machine " + std::to_string(to_integer(machine)) + ")";
   for (const Entry& entry : entries_) {
     if (entry.founding != founding || entry.expected == Expected::either) continue;
+    const WallTime began = cluster_.clock().wall();
     const auto found =
         await_answer(cluster_, cluster_.get(machine, ledger_key(entry.key), r, ledger_timeout));
+    const Expected expected = expected_of(entry, began);
     ++checked_;
     if (!found)
       problems.push_back(entry.key + " cannot be read" + through);
-    else if (entry.expected == Expected::absent && !found->values.empty())
-      problems.push_back(entry.key + " was deleted and is back" + through);
-    else if (entry.expected == Expected::present &&
+    else if (expected == Expected::absent && !found->values.empty())
+      problems.push_back(entry.key + " was deleted or has expired, and is back" + through);
+    else if (expected == Expected::present &&
              (found->values.size() != 1 || found->values[0].value.view() != entry.key))
       problems.push_back(entry.key + " had a copy and is lost" + through);
   }

@@ -12,13 +12,14 @@ namespace ouro::node {
 
 /// Remembers which cluster acknowledged each operation and on how many replicas, so that it can
 /// tell a write that lost all its copies from one that the database lost. Each key is written once
-/// and deleted at most once. All calls run the simulation until they are done.
+/// and deleted at most once. Some values have a TTL, and some writes an idempotency key, with which
+/// they are sent again later. All calls run the simulation until they are done.
 class WriteLedger {
  public:
   WriteLedger(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
 
-  /// One write of a new key, or one delete, through the node on `machine`, which must be ready.
-  /// Returns whether it was acknowledged.
+  /// One write of a new key, one retry or one delete, through the node on `machine`, which must be
+  /// ready. Returns whether it was acknowledged.
   bool operate(NodeId machine);
 
   /// The cluster is whole: every operation so far is on all replicas of its key.
@@ -29,7 +30,7 @@ class WriteLedger {
   void lose_disks(const std::set<NodeId>& nodes, const std::shared_ptr<const cluster::View>& view);
 
   /// Reads the keys of the machine's cluster through it from `r` replicas, and describes each lost
-  /// write, undone delete and failed read.
+  /// write, undone delete, value that outlives its TTL and failed read.
   std::vector<std::string> verify(NodeId machine, unsigned r);
 
   /// The operations that verify() has checked.
@@ -44,8 +45,15 @@ class WriteLedger {
     Expected expected = Expected::present;
     unsigned copies = 0;  // primaries that acknowledged the last operation
     bool replicated = false;
+    std::uint64_t ttl_seconds = 0;
+    bool idempotent = false;
+    WallTime sent = 0, acknowledged = 0;  // true time
   };
+  static kv::Put request_of(const Entry& entry);
+  /// What a read that began at `began` and has just ended must show.
+  Expected expected_of(const Entry& entry, WallTime began);
   bool write(NodeId machine);
+  bool retry(NodeId machine, const Entry& entry);
   bool remove(NodeId machine, Entry& entry);
   std::uint64_t founding_of(NodeId machine);
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <optional>
 
 namespace ouro::api {
@@ -82,8 +83,11 @@ Json copy_of(const kv::KeyCopy& copy, const cluster::View& view) {
                     {"size", value.value.size()},
                     {"content_type", value.content_type}});
   Json hints = Json::array();
+  std::map<NodeId, std::size_t> per_target;
   for (const kv::KeptHint& hint : copy.notes.hints)
-    hints.push_back({{"target", name_of(view, hint.target)}, {"since", rfc3339(hint.since)}});
+    if (++per_target[hint.target] <= kv::key_hints_shown)
+      hints.push_back({{"target", name_of(view, hint.target)}, {"since", rfc3339(hint.since)}});
+  entry["hints_complete"] = hints.size() == copy.notes.hints.size();
   entry["live"] = std::move(live);
   entry["rest"] = rest_of(copy.object.rest);
   entry["log"] = log_of(copy);

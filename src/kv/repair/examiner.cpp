@@ -17,8 +17,6 @@
 namespace ouro::kv {
 namespace {
 
-/// Of one key for one node: more than anybody reads.
-constexpr std::size_t hints_shown = 100;
 /// At this time nothing has expired: who looks drops nothing, and sees what is about to be dropped.
 constexpr WallTime before_all = 1;
 
@@ -27,7 +25,7 @@ Task<Result<std::vector<KeptHint>>> hints_for(RepairCollaborators with, NodeId t
   std::vector<KeptHint> hints;
   const std::string prefix = hint_prefix(target, data_key);
   std::string next = prefix;
-  while (hints.size() < hints_shown) {
+  while (hints.size() <= key_hints_shown) {
     const Result<HintPage> one =
         co_await with.hints.reader().page(target, next, 1, with.metadata.view());
     if (!one) co_return one.error();

@@ -26,6 +26,10 @@ struct KeptHint {
   WallTime since = 0;
 };
 
+/// A report shows this many hints of a key for each target. KeyNotes has one more if there are
+/// more.
+constexpr std::size_t key_hints_shown = 100;
+
 /// What a node knows of a key besides the object itself.
 struct KeyNotes {
   /// When a read repair, a hint or anti-entropy last changed it here; 0: not since `repairs_since`.

@@ -173,6 +173,8 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
       if (!answer) break;
       const auto asked = plan.find(answer->node);
       if (!answer->page && answer->page.error().code == ErrorCode::stale_epoch) co_return changed();
+      if (!answer->page && answer->page.error().code == ErrorCode::corruption)
+        corruption_ = answer->page.error().message;
       const bool good =
           answer->page && window.take(answer->node, asked->second, std::move(*answer->page));
       if (!good) coverage_.failed(answer->node);
@@ -202,6 +204,11 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
     };
     const auto answers = [this](NodeId node) { return coverage_.left({&node, 1}) > 0; };
     failure->detail = silent_arcs(*view, order.n, needed, answers);
+    if (!corruption_.empty())
+      failure->detail =
+          "too few replicas could be scanned, and a replica's copy is corrupt (see `ouro "
+          "doctor`): " +
+          corruption_;
   }
   if (failure) co_return std::move(*failure);
   const bool backwards = order.backwards;

@@ -52,6 +52,7 @@ class ArcReader {
   bool kept_;
   bool made_do_ = false;
   Coverage coverage_;
+  std::string corruption_;  // as the last replica with a corrupt copy reported it
 };
 
 }  // namespace ouro::kv

@@ -82,10 +82,6 @@ class Maintenance {
   /// and merges that do not fit on the disk.
   virtual void manage(MaintenancePolicy policy) = 0;
 
-  /// Takes `bytes` out of Options::memory_bytes, for another database of the process. The block
-  /// cache shrinks by that much, down to its minimum. Replaces the amount of an earlier call.
-  virtual void lend_memory(std::size_t bytes) = 0;
-
   /// Does no I/O.
   virtual Health health() const = 0;
 

@@ -35,15 +35,14 @@ LAYERS = {
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
-    "src/strong": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
                           ((r"token", ("openssl/",)),)),
-    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
+    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"),
                      ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
     "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
                         ((r"tls_channel", ("openssl/",)),)),
 }
-DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
+DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
 LAYERS["src/backup"] = Layer(("base", "runtime", "net", "src/client"),
                              RESULT + ("fmt/", "nlohmann/", "openssl/", "zstd.h", "expat.h"))
@@ -88,14 +87,6 @@ FOLDERS = {
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
         "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
-    },
-    "src/strong": {
-        "": (),
-        "host": ("",),
-        "routing": ("", "host"),
-        "model": ("",),
-        "leader": ("", "model"),
-        "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),

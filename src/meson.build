@@ -45,13 +45,10 @@ cluster = declare_dependency(
     'cluster/state/boot_numbers.cpp',
     'cluster/state/access_rules.cpp',
     'cluster/apply/apply_access.cpp',
-    'cluster/apply/apply_strong.cpp',
-    'cluster/state/shard_placement.cpp',
     dependencies: [raft, ring, engine, runtime]),
   dependencies: [raft, ring, engine, runtime])
 
 subdir('kv')
-subdir('strong')
 subdir('security')
 subdir('api')
 subdir('client')

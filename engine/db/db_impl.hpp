@@ -75,7 +75,6 @@ class DbImpl final : public Db, public Maintenance {
   Stats stats() const override;
 
   void manage(MaintenancePolicy policy) override;
-  void lend_memory(std::size_t bytes) override;
   Health health() const override;
   Status resume() override;
   void stop_resuming() override;
@@ -239,7 +238,6 @@ class DbImpl final : public Db, public Maintenance {
   DbIdentity identity_{};
   TableStore store_;  // before all that holds table readers
   const std::shared_ptr<Lifeline> lifeline_ = std::make_shared<Lifeline>();
-  std::atomic<std::size_t> lent_memory_ = 0;
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
 
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database

@@ -104,5 +104,5 @@ api = declare_dependency(
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
-    dependencies: [kv, security, strong, json, fmt, libcrypto, zlib, zstd]),
-  dependencies: [kv, security, strong])
+    dependencies: [kv, security, json, fmt, libcrypto, zlib, zstd]),
+  dependencies: [kv, security])

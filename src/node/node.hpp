@@ -29,11 +29,6 @@
 #include <string>
 #include <vector>
 
-namespace ouro::strong {
-class Admin;
-class Service;
-}  // namespace ouro::strong
-
 namespace ouro {
 class Keyring;
 }  // namespace ouro

@@ -55,11 +55,7 @@ std::vector<CommandBody> every_command() {
           TruncateBucket{"b"},
           HoldBucket{"b", 300},
           SetNodeKey{NodeId(5), "ab12"},
-          access,
-          CreateStrong{"b", CreateStep::activate, 300, {}},
-          ReportShard{"b", 3, 7, 300, true},
-          RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
-          RaiseEra{900, "b"}};
+          access};
 }
 
 State busy_state() {

@@ -24,11 +24,6 @@
 #include <string>
 #include <vector>
 
-namespace ouro::strong {
-class Admin;
-class Service;
-}  // namespace ouro::strong
-
 namespace ouro::api {
 
 /// Why a node does not serve yet, each a sentence; empty once it does. Must not wait.
@@ -71,8 +66,6 @@ struct Services {
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};
   kv::BackupSource* backup = nullptr;
-  strong::Service* strong = nullptr;
-  strong::Admin* strong_admin = nullptr;
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

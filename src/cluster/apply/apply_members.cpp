@@ -6,7 +6,6 @@
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
-#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -294,9 +293,7 @@ Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& or
   if (ArcLists(state).stands_still())
     what += "; the change that runs has nobody left to take over some arcs: abort it";
   receive_anew(state);
-  place_shards(state, Rebalance::no);
   Applied applied = told(state, origin, std::move(what));
-  complete_drops(state, origin);
   applied.change_ended = settle(state);
   return applied;
 }

@@ -79,36 +79,6 @@ void set_bucket_fields(Io& io, Body& body) {
   });
 }
 
-template <class Kind>
-constexpr bool is_strong_command =
-    std::is_same_v<Kind, CreateStrong> || std::is_same_v<Kind, ReportShard> ||
-    std::is_same_v<Kind, RecoverShards> || std::is_same_v<Kind, RaiseEra>;
-
-template <class Io, class Body>
-void strong_command_fields(Io& io, Body& body) {
-  using Kind = std::remove_const_t<Body>;
-  if constexpr (std::is_same_v<Kind, CreateStrong>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.step, static_cast<std::uint64_t>(CreateStep::cancel));
-    io.number(body.since);
-    properties_fields(io, body.properties);
-  } else if constexpr (std::is_same_v<Kind, ReportShard>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.shard);
-    io.number(body.group);
-    io.number(body.wanted_at);
-    io.number(body.sealed, 1);
-  } else if constexpr (std::is_same_v<Kind, RecoverShards>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.era);
-    const auto number = [&io](auto& value) { io.number(value); };
-    io.map(body.survivors, shards_max, number, number);
-  } else {
-    io.number(body.above);
-    io.text(body.bucket, StateLimits::bucket_name_bytes);
-  }
-}
-
 // One overload serves both directions: Body is const when it is written.
 template <class Io, class Body>
 void body_fields(Io& io, Body& body) {
@@ -165,8 +135,6 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, ForgetNames>) {
     io.number(body.closed);
     names_fields(io, body);
-  } else if constexpr (is_strong_command<Kind>) {
-    strong_command_fields(io, body);
   } else {
     static_assert(std::is_same_v<Kind, SealBoots>);
   }

@@ -41,7 +41,6 @@ struct StateLimits {
   static constexpr unsigned n = 7;
   static constexpr unsigned siblings = 64;
   static constexpr std::uint64_t value_bytes = std::uint64_t{8} << 20;
-  static constexpr std::uint64_t strong_value_bytes = std::uint64_t{1} << 20;
   static constexpr std::uint64_t ttl_seconds = std::uint64_t{100} * 365 * 24 * 3600;
 };
 
@@ -212,9 +211,6 @@ struct State {
   /// lost nodes stay, which bans their keys.
   std::map<NodeId, std::string> node_keys;
   AccessState access;
-  /// Strong buckets. The properties of those that are not being created are in `buckets`.
-  SharedMap<StrongBucket> strong;
-  Era era = 0;  ///< The highest that was issued.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -4,7 +4,6 @@
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/rules.hpp"
-#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -28,7 +27,6 @@ class Checker {
     check_epochs();
     check_staged();
     check_buckets();
-    for (const auto& [name, bucket] : state_.strong) check_strong(name, bucket);
     // A ring can be made of sound tables only.
     if (state_.change && found_.empty()) check_change();
     return std::move(found_);
@@ -148,8 +146,6 @@ class Checker {
     for (const auto& [name, bucket] : state_.buckets) {
       const std::uint64_t generation = bucket.properties.generation;
       expect(check_bucket_name(name), "bucket " + name);
-      expect(bucket.properties.conflicts != Conflicts::strong || state_.strong.contains(name),
-             "bucket " + name + " is strong and has no shards");
       if (!bucket.dropped) expect(check_properties(bucket.properties), "bucket " + name);
       expect(generation >= (bucket.dropped ? 2u : 1u) && generation < state_.next_generation,
              "bucket " + name + " has a generation never given");
@@ -164,29 +160,6 @@ class Checker {
     }
   }
 
-  void check_strong(const std::string& name, const StrongBucket& strong) {
-    const BucketProperties properties = bucket(state_, name);
-    const bool creating = strong.phase == StrongPhase::creating;
-    expect(creating == (properties.conflicts != Conflicts::strong) &&
-               strong.shards.size() == properties.shards,
-           "the shards of bucket " + name + " contradict its properties");
-    expect(strong.since <= state_.epoch && (creating || strong.first_era > 0) &&
-               strong.first_era <= strong.era && strong.recovered_era <= strong.era &&
-               strong.era <= state_.era,
-           "bucket " + name + " has an era that was never issued");
-    const auto is_sound = [&](const ShardPlacement& shard) {
-      const auto has_replica = [&](NodeId node) {
-        return std::ranges::binary_search(shard.replicas, node);
-      };
-      return shard.group >= strong.first_era && shard.group <= strong.era &&
-             !shard.founders.empty() && !shard.wanted.empty() && !shard.voters.empty() &&
-             std::ranges::all_of(shard.wanted, has_replica) &&
-             std::ranges::all_of(shard.voters, has_replica);
-    };
-    expect(std::ranges::all_of(strong.shards, is_sound),
-           "a shard of bucket " + name + " has an impossible placement");
-  }
-
   void check_change() {
     const Change& change = *state_.change;
     const Table& before = change.aborting ? change.target : state_.table;
@@ -198,8 +171,7 @@ class Checker {
     expect(change.arcs.size() == state_.table.owners.size(), "the change has other arcs");
     if (change.arcs.size() != state_.table.owners.size()) return;
     expect(std::ranges::any_of(change.arcs,
-                               [](const ArcMove& m) { return m.phase != ArcPhase::after; }) ||
-               shards_are_moving(state_),
+                               [](const ArcMove& m) { return m.phase != ArcPhase::after; }),
            "the change is over");
     if (change.bucket && !is_sound(*change.bucket))
       return expect(false, "the change is of a bucket that is not there");

@@ -108,9 +108,6 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
   ClusterClock& clock = parts_.with.clocks;
   if (clock.in_doubt()) co_await clock.confirm(request.deadline);
   const auto view = parts_.with.metadata.view();
-  // The creation of a strong bucket itself looks for keys and hints of the suspended name.
-  if (view->strong(request.bucket) != nullptr && !request.kept)
-    co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   Run run{request,
           view,

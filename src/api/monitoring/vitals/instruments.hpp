@@ -9,7 +9,6 @@
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
 #include "runtime/resources.hpp"
-#include "strong/report.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -41,8 +40,7 @@ struct Instruments {
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
   /// What the node has found wrong with itself. Any thread; may be empty.
   std::function<std::vector<NodeFault>()> faults{};
-  std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
-  std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
+  std::function<StorageReport()> storage = [] { return StorageReport(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
 };
 

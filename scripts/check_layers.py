@@ -82,7 +82,7 @@ FOLDERS = {
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
     },
-    "net": in_order("os", "disk", "peer", "http"),
+    "net": in_order("os", "disk", "tls", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),
     "src/cluster": in_order("swim", "state", "apply", "planning"),
 }

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <bit>
+#include <set>
+#include <string_view>
 #include <utility>
 
 namespace ouro::cluster {

@@ -26,21 +26,23 @@ ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)
 
 LAYERS = {
-    "base": Layer(others=RESULT + ("xxhash.h",)),
+    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/",)),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
+    "src/strong": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
-    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"), ASIO + ("fmt/",),
-                     (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/")),
+    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
+                     ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+                        ((r"tls_channel", ("openssl/",)),)),
 }
-DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
+DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/node"),
@@ -69,11 +71,13 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+        "backup": KV_CORE + ("hints", "scan"),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {
         "": (),
         "common": ("",),
+        "encryption": ENGINE_SHARED + ("wal", "table"),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
         "table": ENGINE_SHARED,
@@ -81,6 +85,14 @@ FOLDERS = {
         "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
+    },
+    "src/strong": {
+        "": (),
+        "host": ("",),
+        "routing": ("", "host"),
+        "model": ("",),
+        "leader": ("", "model"),
+        "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),

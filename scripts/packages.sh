@@ -32,7 +32,7 @@ libspdlog-dev logs
 zlib1g-dev gzip on the way to clients and from them
 libzstd-dev zstd likewise
 libgoogle-perftools-dev allocates memory quickly (tcmalloc)
-libssl-dev digests of values (libcrypto)
+libssl-dev TLS, encryption and digests
 libcurl4-openssl-dev the HTTP client of the command line, backups and trace export
 libexpat1-dev reads the XML of S3 responses
 catch2 unit tests

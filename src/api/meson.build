@@ -90,6 +90,7 @@ api = declare_dependency(
     'http/request_body.cpp',
     'monitoring/documents/used_buckets_json.cpp',
     'monitoring/documents/compaction_json.cpp',
+    'monitoring/vitals/tls_faults.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),

@@ -82,6 +82,7 @@ Parser::Parser() {
     add(app, other);
   put_under("Cluster administration");
   add_config(app, other);
+  add_security(app, other);
   add_engine();
   put_under("Configuration and storage");
   add_shell(app, other);
@@ -101,7 +102,7 @@ void Parser::add_serve() {
       add_command(app, "serve", "Run a node in the foreground",
                   "  ouro serve                                 one node, data in ./ouro-data\n"
                   "  ouro serve --config ouro.toml              a node of a cluster\n"
-                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --insecure\n"
+                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --security-dir /etc/ouro\n"
                   "                                             join that node's cluster\n"
                   "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
   add_settings(command, serve);
@@ -128,6 +129,8 @@ void Parser::add_demo() {
       ->expected(0, 1)
       ->default_str("100")
       ->check(CLI::Range(1, 1000));
+  command.add_flag("--secure", demo.secure,
+                   "Turn on TLS, authentication, encryption at rest and the audit log");
   command.add_flag("--json", demo.json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   using What = DemoControlCommand::What;

@@ -30,6 +30,7 @@ struct DemoCommand {
   std::string dir = "./ouro-demo";
   std::optional<unsigned> load;  ///< Requests a second that it makes itself.
   bool json = false;
+  bool secure = false;
 };
 
 /// `ouro demo kill|start NODE` and `ouro demo status`.

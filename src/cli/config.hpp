@@ -67,6 +67,10 @@ struct Config {
   std::string trace_endpoint;          ///< Empty: traces go nowhere.
   std::string trace_ca_file;
   std::uint32_t trace_one_in = 1000;
+  std::string security_dir;  ///< For this and the next three lines see cli/tls/tls_settings.hpp.
+  std::string http_tls = "auto", peer_tls = "auto";
+  std::string tls_cert_file, tls_key_file, client_ca_file;
+  std::string peer_ca_file, peer_san, peer_cert_file, peer_key_file;
   /// By setting; those that are absent have their default.
   std::map<std::string, Origin, std::less<>> origins;
 

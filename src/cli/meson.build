@@ -11,6 +11,8 @@ cli = declare_dependency(
     'commands/operations.cpp', 'commands/scans.cpp', 'commands/serve_flags.cpp', 'commands/shell.cpp', 'commands/top.cpp', 'commands/watch.cpp',
     'commands/used_buckets.cpp',
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
+    'tls/security_directory.cpp', 'tls/tls_service.cpp', 'tls/tls_settings.cpp', 'commands/security_commands.cpp',
+    'demo/demo_security.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net])

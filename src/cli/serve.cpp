@@ -12,6 +12,9 @@
 #include "cli/report.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
+#include "cli/tls/security_directory.hpp"
+#include "cli/tls/tls_service.hpp"
+#include "cli/tls/tls_settings.hpp"
 #include "cli/watchdog.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
@@ -59,6 +62,7 @@ node::NodeConfig node_config(const Config& config) {
   made.weight = self.weight;
   made.host = self.host;
   made.http_port = self.http_port;
+  made.https = http_tls_mode(config) != TlsMode::off;
   made.http_names = config.http_names;
   made.query_plus_literal = config.query_plus_literal;
   made.peer_port = self.peer_port;
@@ -109,13 +113,14 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls)
       : command_(command),
         config_(std::move(config)),
         world_(world),
         node_(node),
         spans_(spans),
         budget_(budget),
+        tls_(tls),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -206,6 +211,7 @@ class Run {
     options.host = *config_.bind;
     options.port = config_.node().http_port;
     options.share_port = share_port;
+    options.tls = tls_.http();
     budget_.configure(options);
     return options;
   }
@@ -306,8 +312,9 @@ class Run {
         "data=\"{}\"",
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
-    print_now(fmt::format("{} serves http://{}:{} (nodes: port {}), data in {}", name,
-                          *config_.bind, self.http_port, self.peer_port, config_.data_dir));
+    print_now(fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
+                          tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
+                          self.peer_port, config_.data_dir));
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
@@ -321,6 +328,7 @@ class Run {
   node::Node& node_;
   SpanExport& spans_;
   ProcessBudget& budget_;
+  const TlsService& tls_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -332,6 +340,8 @@ class Run {
 
 Status serve(const ServeCommand& command, const Config& config) {
   ProcessBudget budget(config, net::read_cgroup_limits());
+  const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
+  if (!tls) return tls.error();
   const Result<std::vector<std::string>> warnings = restrict_data_directory(config.data_dir);
   if (!warnings) return warnings.error();
   for (const std::string& warning : *warnings)
@@ -339,6 +349,7 @@ Status serve(const ServeCommand& command, const Config& config) {
   net::IoWorldOptions options;
   options.loops = budget.loops();
   options.peers.queued_bytes_max = budget.memory().peer_queue;
+  options.peers.tls = (*tls)->peers();
   options.peer_host = *config.bind;
   options.peer_port = config.node().peer_port;
   net::IoWorld world(options);
@@ -354,14 +365,18 @@ Status serve(const ServeCommand& command, const Config& config) {
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };
-  told.resources = [&budget] { return budget.resources(); };
+  told.resources = [&budget, &tls] {
+    Resources found = budget.resources();
+    found.tls = (*tls)->report();
+    return found;
+  };
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
   if (!node) return node.error();
   (*node)->start();
   bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans, budget);
+    Run run(command, config, world, **node, spans, budget, **tls);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     run.begin();
@@ -385,7 +400,7 @@ Result<Config> read_config(const ServeCommand& command) {
     if (!read) return read.error();
     text = *std::move(read);
   }
-  Result<Config> config = settle_config(command, text, from_environment);
+  Result<Config> config = settle_config(command, text, from_environment, path_is_taken);
   if (config) fit_default_memory(*config, net::read_cgroup_limits());
   return config;
 }

@@ -1,6 +1,7 @@
 #include "cli/settings.hpp"
 
 #include "cli/span_export.hpp"
+#include "cli/tls/tls_settings.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -114,8 +115,8 @@ constexpr std::array table{
          .help = "Local address to listen on. If empty, the node's host or 127.0.0.1."}),
     plain<&Config::insecure>({.name = "insecure",
                               .kind = Kind::truth,
-                              .help = "Allow listening on addresses that other machines can reach. "
-                                      "Traffic is neither authenticated nor encrypted."}),
+                              .help = "Allow listening on addresses that other machines can reach "
+                                      "without requiring TLS and authentication."}),
     Setting{.name = "join",
             .kind = Kind::places,
             .value = "HOST:PEERPORT",
@@ -298,11 +299,19 @@ std::string problem_with(const Setting& setting, const std::string& text) {
 
 }  // namespace
 
-std::span<const Setting> settings() { return table; }
+std::span<const Setting> settings() {
+  static const std::vector<Setting> all = [] {
+    std::vector<Setting> joined(table.begin(), table.end());
+    joined.insert(joined.end(), tls_settings().begin(), tls_settings().end());
+    return joined;
+  }();
+  return all;
+}
 
 const Setting* setting_named(std::string_view name) {
-  const auto* const at = std::ranges::find(table, name, &Setting::name);
-  return at != table.end() ? at : nullptr;
+  const std::span<const Setting> all = settings();
+  const auto at = std::ranges::find(all, name, &Setting::name);
+  return at != all.end() ? &*at : nullptr;
 }
 
 Status apply(Config& config, const Setting& setting, const std::string& text, Origin origin) {
@@ -315,7 +324,7 @@ Status apply(Config& config, const Setting& setting, const std::string& text, Or
 
 Status apply_environment(Config& config,
                          const std::function<std::string(const std::string&)>& value_of) {
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     if (setting.alone && config.founds()) continue;  // its [[node]] table says it
     const std::string text = value_of(environment_name(setting));
     if (text.empty()) continue;
@@ -355,7 +364,7 @@ std::string toml_line(const Setting& setting, const std::string& text) {
 
 std::string settings_json(const Config& config) {
   nlohmann::ordered_json all = nlohmann::ordered_json::array();
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     const auto origin = config.origins.find(setting.name);
     all.push_back(
         {{"name", setting.name},
@@ -371,7 +380,7 @@ std::string sample_file() {
   std::string text =
       "# Ouro node configuration. Flags override the environment, which overrides this file.\n"
       "# All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
-  for (const Setting& setting : table)
+  for (const Setting& setting : settings())
     text += fmt::format("\n# {}\n#{}", setting.help, toml_line(setting, setting.show(standard)));
   return text;
 }
@@ -379,7 +388,7 @@ std::string sample_file() {
 std::string settings_table() {
   const Config standard;
   std::string text = "| setting | environment | default | meaning |\n|---|---|---|---|\n";
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     const std::string shown = setting.show(standard);
     text += fmt::format("| `{}` | `{}` | {} | {}{} |\n", setting.name, environment_name(setting),
                         shown.empty() ? "" : "`" + shown + "`", setting.help,

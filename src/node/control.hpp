@@ -12,6 +12,7 @@
 #include "kv/transfer/mover.hpp"
 #include "node/bootstrap/identity_monitor.hpp"
 #include "node/node.hpp"
+#include "node/peer_key_registry.hpp"
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/peers.hpp"
@@ -72,6 +73,10 @@ class Control final : private PeerHandler {
   };
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  Task<Message> answer_stranger(const std::string& key, Message request,
+                                Instant deadline) override {
+    return answer(NodeId{}, keys_.with_key(std::move(request), key), deadline);
+  }
   void turned_away(const PeerIdentity& caller) override;
   Message answer_probe(const Message& request);
   Task<Message> answer_part(Message request, Instant deadline);
@@ -107,6 +112,7 @@ class Control final : private PeerHandler {
   std::unique_ptr<kv::Mover> mover_;
   kv::ViewFence fence_;
   IdentityMonitor monitor_;
+  PeerKeyRegistry keys_{parts_.world, metadata_, parts_.identity.node};
   std::map<NodeId, PeerAddress> present_;  // as the loops were last told
   std::map<NodeId, Departed> departed_;    // removed a moment ago: they still hear of it
   /// Members that others told of and the log here does not name yet: one of them may be the leader

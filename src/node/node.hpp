@@ -70,6 +70,7 @@ struct NodeConfig {
   std::string host;
   std::uint16_t http_port = 0;
   std::uint16_t peer_port = 0;
+  bool https = false;  ///< The HTTP port serves TLS.
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.

@@ -80,6 +80,7 @@ Task<HttpResponse> get_cluster(Call call) {
   const raft::GroupStatus group = co_await with.administration.group();
   ClusterLook look = look_at(with);
   look.group = group;
+  look.https = call.request.head.peer != nullptr && call.request.head.peer->tls;
   const auto reachable = [&with](NodeId node) { return with.reachable(node); };
   co_return json_response(call.asked, cluster_json(look, reachable));
 }

@@ -28,10 +28,10 @@ Json phases_of(const cluster::View& view) {
   return phases;
 }
 
-Json member(const cluster::Node& node, const Reachable& reachable) {
+Json member(const cluster::Node& node, const Reachable& reachable, bool https) {
   return {{"id", to_integer(node.id)},
           {"name", node.name},
-          {"http", "http://" + address_text(node.host, node.http_port)},
+          {"http", (https ? "https://" : "http://") + address_text(node.host, node.http_port)},
           {"peer", address_text(node.host, node.peer_port)},
           {"zone", node.zone},
           {"weight", node.weight},
@@ -99,11 +99,11 @@ std::string siblings_json(const kv::Found& found) {
 }
 
 std::string ring_json(const cluster::View& view, const cluster::State& state,
-                      const Reachable& reachable, WallTime as_of) {
+                      const Reachable& reachable, WallTime as_of, bool https) {
   Json nodes = Json::array();
   for (const cluster::Node& node : view.nodes()) {
     const std::size_t arcs = view.ring().arcs_of(node.id).size();
-    Json entry = member(node, reachable);
+    Json entry = member(node, reachable, https);
     const auto status = cluster::status(state, node.id);
     if (status) entry["status"] = cluster::name(*status);
     entry["arcs"] = arcs;

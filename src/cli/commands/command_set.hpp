@@ -103,6 +103,7 @@ void add_edit(CLI::App& app, Chosen& chosen);
 void add_inspection(CLI::App& app, Chosen& chosen);
 void add_operations(CLI::App& app, Chosen& chosen);
 void add_scans(CLI::App& app, Chosen& chosen);
+void add_security(CLI::App& app, Chosen& chosen);
 void add_shell(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
 void add_watch(CLI::App& app, Chosen& chosen);

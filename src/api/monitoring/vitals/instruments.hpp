@@ -37,6 +37,7 @@ struct Instruments {
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
   /// What the node has found wrong with itself. Any thread; may be empty.
   std::function<std::vector<NodeFault>()> faults{};
+  bool https = false;  ///< This node serves TLS to clients.
   std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
 };

@@ -68,7 +68,7 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
       "'{{\"country\":\"PT\"}}'\n"
       "  {0} -i {2}/v1/kv/cities/lisbon\n"
       "  {0} {1}/v1/ring/locate/cities/lisbon\n\n",
-      secure ? curl_command({{}, state.credentials, token_file}) : "curl", first,
+      secure ? curl_command({endpoints_of(state), state.credentials, token_file}) : "curl", first,
       typed(state.members.back()), secure ? "" : "http://");
   if (!secure) return text;
   return text + fmt::format(

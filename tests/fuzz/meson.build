@@ -7,6 +7,7 @@ fuzz_targets = {
   'frame': [net],
   'http_codec': [net],
   'liveness': [cluster],
+  'tls': [net],
 }
 
 # The short form, in every build: all targets in one test.

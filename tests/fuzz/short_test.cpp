@@ -6,6 +6,7 @@
 // what they cannot.
 #include "base/random.hpp"
 #include "cluster/swim/coding.hpp"
+#include "net/tls/certificate_authority.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -23,6 +24,7 @@ int fuzz_engine_table(const std::uint8_t* data, std::size_t size);
 int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
+int fuzz_tls(const std::uint8_t* data, std::size_t size);
 }
 
 namespace ouro::short_test {
@@ -82,6 +84,15 @@ TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);
+}
+
+TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing") {
+  // A TLS 1.2 ClientHello with one cipher suite and no extensions.
+  const std::string hello = std::string("\x16\3\1\0\x2d\1\0\0\x29\3\3", 11) + std::string(32, 'r') +
+                            std::string("\0\0\2\xc0\x2b\1\0", 7);
+  play(fuzz_tls, {"\5" + hello, "\1" + hello}, 300);
+  play(fuzz_tls, {"\2" + net::create_authority(std::chrono::days(1)).certificate}, 100);
+  play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
 }
 
 TEST_CASE("whatever strangers send is refused or read, and harms nothing") {

@@ -28,6 +28,8 @@ node = declare_dependency(
     'bootstrap/identity_rules.cpp',
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
+    'upkeep/encryption_manager.cpp',
+    'upkeep/key_rotation.cpp',
     'peer_key_registry.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -101,3 +101,27 @@ tests:
             exp_annotations:
               summary: Nodes have been running different versions for a day
               fix: Complete the upgrade on all nodes
+
+  - name: a certificate of four hours alerts in its last hour, and again when it has expired
+    interval: 1m
+    input_series:
+      - {series: 'ouro_tls_certificate_start_timestamp_seconds{instance="n1",certificate="peer"}', values: "0x300"}
+      - {series: 'ouro_tls_certificate_expiry_timestamp_seconds{instance="n1",certificate="peer"}', values: "14400x300"}
+    alert_rule_test:
+      - {eval_time: 170m, alertname: OuroCertificateExpiring}
+      - eval_time: 210m
+        alertname: OuroCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1, certificate: peer}
+            exp_annotations:
+              summary: The peer certificate of n1 expires in 30m 0s
+              fix: Renew it. The node reloads the file by itself
+      - {eval_time: 210m, alertname: OuroCertificateExpired}
+      - {eval_time: 250m, alertname: OuroCertificateExpiring}
+      - eval_time: 250m
+        alertname: OuroCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, certificate: peer}
+            exp_annotations:
+              summary: The peer certificate of n1 has expired
+              fix: Renew it. The node reloads the file by itself

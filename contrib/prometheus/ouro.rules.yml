@@ -117,3 +117,28 @@ groups:
         annotations:
           summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           fix: "Check the disk's latency and utilization"
+
+  - name: ouro-tls
+    rules:
+      - alert: OuroCertificateExpiring
+        expr: |
+          ouro_tls_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (ouro_tls_certificate_expiry_timestamp_seconds - ouro_tls_certificate_start_timestamp_seconds) / 4,
+            30 * 86400) >= 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateExpired
+        expr: ouro_tls_certificate_expiry_timestamp_seconds < time()
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has expired"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateReloadFailing
+        expr: ouro_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
+          fix: "Run ouro doctor for the reason"

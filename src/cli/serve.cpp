@@ -2,6 +2,7 @@
 
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
+#include "cli/access_config.hpp"
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
@@ -71,6 +72,7 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
   return made;
@@ -146,6 +148,7 @@ class Run {
     Reload outcome;
     if (read) {
       outcome = take_over(config_, *read);
+      config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
       const Status keys = co_await node_.reload_keys();
@@ -410,6 +413,7 @@ Result<Config> read_config(const ServeCommand& command) {
   }
   Result<Config> config = settle_config(command, text, from_environment, path_is_taken);
   if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
   return config;
 }
 

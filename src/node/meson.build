@@ -30,6 +30,7 @@ node = declare_dependency(
     'bootstrap/prober.cpp',
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',
+    'node_access.cpp',
     'peer_key_registry.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

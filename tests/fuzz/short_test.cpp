@@ -102,6 +102,8 @@ TEST_CASE("damaged import files are rejected or read, however they are cut into 
         "\x08Title\r\nKey;Value;TTL;meta.by\r\na;\"1\"\"\n\";60;Ana\r\n", "\x02id\tname\n1\tAnn\n",
         "\x06"s + R"({"id":1,"name":"Ann"})", "\0\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0"s},
        3'000);
+}
+
 TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing") {
   // A TLS 1.2 ClientHello with one cipher suite and no extensions.
   const std::string hello = std::string("\x16\3\1\0\x2d\1\0\0\x29\3\3", 11) + std::string(32, 'r') +

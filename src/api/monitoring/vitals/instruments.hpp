@@ -17,6 +17,10 @@
 #include <string>
 #include <vector>
 
+namespace ouro::security {
+class AccessControl;
+}
+
 namespace ouro::api {
 
 /// Never changes once the node serves; all of it outlives whoever reads it.
@@ -40,6 +44,7 @@ struct Instruments {
   bool https = false;  ///< This node serves TLS to clients.
   std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
+  const security::AccessControl* access = nullptr;
 };
 
 }  // namespace ouro::api

@@ -15,6 +15,8 @@ cli = declare_dependency(
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
     'commands/encryption_commands.cpp', 'master_keys.cpp', 'secret_command.cpp',
     'access_config.cpp',
+    'tls/security_directory.cpp', 'tls/tls_service.cpp', 'tls/tls_settings.cpp', 'commands/security_commands.cpp',
+    'demo/demo_security.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net, import_formats])

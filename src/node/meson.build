@@ -31,5 +31,6 @@ node = declare_dependency(
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',
     'node_access.cpp',
+    'peer_key_registry.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -154,6 +154,7 @@ kv_sources = files(
   'backup/backup_path.cpp',
   'backup/bucket_names.cpp',
   'backup/range_walk.cpp',
+  'scan/resume_position.cpp',
 )
 
 kv = declare_dependency(

@@ -5,6 +5,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/scan/list_run.hpp"
+#include "kv/scan/resume_position.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -129,7 +130,7 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
     by_token = !cursor->by_key;
     // A client can forge a cursor, so it may only narrow the range that was authorized.
     if (by_token)
-      walk.position = std::move(cursor->position);
+      walk.position = run.began = std::move(cursor->position);
     else if (request.reverse)
       run.filter.end = smaller_end(request.end, cursor->position);
     else
@@ -223,7 +224,10 @@ Task<Outcome<Listing>> ListPath::by_token(Run& run, Walk walk, std::vector<ListI
     if (failure && walk.position == begin && items.empty()) co_return std::move(*failure);
     if (failure) break;
   }
-  std::string rest = walk.done ? std::string() : walk.position;
+  std::string rest;
+  if (!walk.done)
+    rest = resume_position(walk.position, items.empty() ? run.began : items.back().data_key,
+                           {run.request.bucket, run.bucket.generation, run.filter});
   co_return co_await finish(run, std::move(items), Listing(), std::move(rest));
 }
 

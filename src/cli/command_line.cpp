@@ -1,6 +1,7 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
@@ -83,6 +84,8 @@ Parser::Parser() {
   for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
     add(app, other);
   put_under("Cluster administration");
+  add_access(app, other);
+  put_under("Access control");
   add_config(app, other);
   add_encryption(app, other);
   add_security(app, other);

@@ -17,6 +17,7 @@ cli = declare_dependency(
     'access_config.cpp',
     'tls/security_directory.cpp', 'tls/tls_service.cpp', 'tls/tls_settings.cpp', 'commands/security_commands.cpp',
     'demo/demo_security.cpp',
+    'commands/access_commands.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net, import_formats])

@@ -1,4 +1,5 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/key_commands.hpp"
@@ -44,6 +45,13 @@ void look_at_encryption(client::Client& client, const Reach& reach, Findings& fi
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
+void look_at_access(client::Client& client, const Reach& reach, Findings& findings) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/auth/status"});
+  if (!answer || !answer->ok()) return;  // an older node has no such route
+  for (const AccessFinding& found : access_findings(Json::parse(answer->body, nullptr, false)))
+    findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
+}
+
 /// What the cluster itself advises.
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
@@ -65,6 +73,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     findings.push_back(
         {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
          advice.value("text", ""), advice.value("fix", "")});
+  look_at_access(client, reach, findings);
   look_at_encryption(client, reach, findings);
 }
 

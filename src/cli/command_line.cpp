@@ -1,9 +1,11 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/interchange_commands.hpp"
 #include "cli/commands/serve_flags.hpp"
 #include "cli/exit_code.hpp"
@@ -82,7 +84,11 @@ Parser::Parser() {
   for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
     add(app, other);
   put_under("Cluster administration");
+  add_access(app, other);
+  put_under("Access control");
   add_config(app, other);
+  add_encryption(app, other);
+  add_security(app, other);
   add_engine();
   put_under("Configuration and storage");
   add_shell(app, other);
@@ -102,7 +108,7 @@ void Parser::add_serve() {
       add_command(app, "serve", "Run a node in the foreground",
                   "  ouro serve                                 one node, data in ./ouro-data\n"
                   "  ouro serve --config ouro.toml              a node of a cluster\n"
-                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --insecure\n"
+                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --security-dir /etc/ouro\n"
                   "                                             join that node's cluster\n"
                   "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
   add_settings(command, serve);
@@ -129,6 +135,8 @@ void Parser::add_demo() {
       ->expected(0, 1)
       ->default_str("100")
       ->check(CLI::Range(1, 1000));
+  command.add_flag("--secure", demo.secure,
+                   "Turn on TLS, authentication, encryption at rest and the audit log");
   command.add_flag("--json", demo.json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   using What = DemoControlCommand::What;
@@ -298,6 +306,7 @@ void Parser::add_recover(CLI::App& parent) {
                    "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
                    "Follow also a node that knows less than this one");
+  add_master_key_flags(command, recover.key_file, recover.key_command);
   command.add_flag("--yes", recover.yes, "Do not prompt for confirmation");
   command.add_flag("--json", recover.json, "Print JSON");
   command.callback([this] { chosen = recover; });
@@ -386,6 +395,7 @@ CLI::App& Parser::add_offline(CLI::App& parent, const std::string& word, const s
       .add_option("DIR", engine.directory,
                   "Database directory: `data` or `meta` in a node's data directory")
       ->required();
+  add_master_key_flags(command, engine.key_file, engine.key_command);
   command.add_flag(
       "--json", engine.json,
       what == EngineCommand::What::dump ? "Print one JSON object per line" : "Print JSON");
@@ -449,7 +459,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
 
 std::string node_by_default() {
   const std::string named = environment("OURO_NODE");
-  return named.empty() ? std::string(default_node) : named;
+  return named.empty() ? std::string(default_node_url) : named;
 }
 
 Command parse_command_line(std::vector<std::string> arguments) {

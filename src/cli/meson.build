@@ -13,6 +13,11 @@ cli = declare_dependency(
     'commands/operations.cpp', 'commands/scans.cpp', 'commands/serve_flags.cpp', 'commands/shell.cpp', 'commands/top.cpp', 'commands/watch.cpp',
     'commands/used_buckets.cpp', 'commands/import_command.cpp', 'interchange/batch_client.cpp', 'interchange/files.cpp', 'interchange/importer.cpp',
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
+    'commands/encryption_commands.cpp', 'master_keys.cpp', 'secret_command.cpp',
+    'access_config.cpp',
+    'tls/security_directory.cpp', 'tls/tls_service.cpp', 'tls/tls_settings.cpp', 'commands/security_commands.cpp',
+    'demo/demo_security.cpp',
+    'commands/access_commands.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net, import_formats])

@@ -6,6 +6,7 @@
 // what they cannot.
 #include "base/random.hpp"
 #include "cluster/swim/coding.hpp"
+#include "net/tls/certificate_authority.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -24,6 +25,7 @@ int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
+int fuzz_tls(const std::uint8_t* data, std::size_t size);
 }
 
 namespace ouro::short_test {
@@ -100,6 +102,15 @@ TEST_CASE("damaged import files are rejected or read, however they are cut into 
         "\x08Title\r\nKey;Value;TTL;meta.by\r\na;\"1\"\"\n\";60;Ana\r\n", "\x02id\tname\n1\tAnn\n",
         "\x06"s + R"({"id":1,"name":"Ann"})", "\0\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0"s},
        3'000);
+}
+
+TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing") {
+  // A TLS 1.2 ClientHello with one cipher suite and no extensions.
+  const std::string hello = std::string("\x16\3\1\0\x2d\1\0\0\x29\3\3", 11) + std::string(32, 'r') +
+                            std::string("\0\0\2\xc0\x2b\1\0", 7);
+  play(fuzz_tls, {"\5" + hello, "\1" + hello}, 300);
+  play(fuzz_tls, {"\2" + net::create_authority(std::chrono::days(1)).certificate}, 100);
+  play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
 }
 
 TEST_CASE("whatever strangers send is refused or read, and harms nothing") {

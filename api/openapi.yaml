@@ -708,8 +708,8 @@ components:
     token: { type: http, scheme: bearer, description: A token from POST /v1/auth/tokens. }
     certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
-    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" } }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long." }
+    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
+    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
     r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
     w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }

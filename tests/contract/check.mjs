@@ -73,7 +73,8 @@ function headerProblems(place, headers, record) {
 
 const tried = new Map();
 function judge(record) {
-  const path = record.target.split("?")[0];
+  // A key in the query stands for the same key in the path.
+  const path = record.target.split("?")[0] + (/^[^?]*\/\?(.*&)?key=/.test(record.target) ? "key" : "");
   const found = patterns.find(({ pattern }) => pattern.test(path))?.path;
   const operation = found && contract.paths[found][record.method.toLowerCase() === "head" && !contract.paths[found].head
     ? "get" : record.method.toLowerCase()];

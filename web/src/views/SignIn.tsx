@@ -29,7 +29,7 @@ export function SignIn() {
         <input ref={input} type="password" required autocomplete="off" value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
       </label>
       {problem && <p role="alert"><Sign mood="bad">{problem}</Sign></p>}
-      {!isSecureContext && <p><Sign mood="warning">This connection is not encrypted, so others on the network can read the token.</Sign></p>}
+      {!window.isSecureContext && <p><Sign mood="warning">This connection is not encrypted, so others on the network can read the token.</Sign></p>}
       <div class="buttons">
         <button class="main">Sign in</button>
         {token ? <button type="button" onClick={() => continueWith('')}>Forget my token</button>

@@ -101,8 +101,13 @@ api = declare_dependency(
     'http/caller.cpp',
     'http/supervision.cpp',
     'monitoring/metrics/access_metrics.cpp',
+    'monitoring/vitals/tls_faults.cpp',
+    'backup/backup_json.cpp',
+    'backup/backup_routes.cpp',
+    'backup/ordinary_records.cpp',
+    'backup/strong_records.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
-    dependencies: [kv, security, strong, json, fmt, libcrypto, zlib, zstd]),
-  dependencies: [kv, security, strong])
+    dependencies: [kv, security, json, fmt, libcrypto, zlib, zstd]),
+  dependencies: [kv, security])

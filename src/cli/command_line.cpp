@@ -1,6 +1,8 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/backup/backup_commands.hpp"
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
@@ -80,11 +82,15 @@ Parser::Parser() {
   put_under("Keys and buckets");
   add_cluster();
   add_ring();
-  for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
+  for (const auto add :
+       {add_inspection, add_operations, add_top, add_doctor, add_backup, add_bench})
     add(app, other);
   put_under("Cluster administration");
+  add_access(app, other);
+  put_under("Access control");
   add_config(app, other);
   add_encryption(app, other);
+  add_security(app, other);
   add_engine();
   put_under("Configuration and storage");
   add_shell(app, other);
@@ -104,7 +110,7 @@ void Parser::add_serve() {
       add_command(app, "serve", "Run a node in the foreground",
                   "  ouro serve                                 one node, data in ./ouro-data\n"
                   "  ouro serve --config ouro.toml              a node of a cluster\n"
-                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --insecure\n"
+                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --security-dir /etc/ouro\n"
                   "                                             join that node's cluster\n"
                   "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
   add_settings(command, serve);
@@ -131,6 +137,8 @@ void Parser::add_demo() {
       ->expected(0, 1)
       ->default_str("100")
       ->check(CLI::Range(1, 1000));
+  command.add_flag("--secure", demo.secure,
+                   "Turn on TLS, authentication, encryption at rest and the audit log");
   command.add_flag("--json", demo.json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   using What = DemoControlCommand::What;

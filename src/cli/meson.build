@@ -15,6 +15,10 @@ cli = declare_dependency(
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
     'commands/encryption_commands.cpp', 'master_keys.cpp', 'secret_command.cpp',
     'access_config.cpp',
+    'tls/security_directory.cpp', 'tls/tls_service.cpp', 'tls/tls_settings.cpp', 'commands/security_commands.cpp',
+    'demo/demo_security.cpp',
+    'commands/access_commands.cpp',
+    'backup/backup_commands.cpp', 'backup/backup_report.cpp', 'backup/destination.cpp', 'backup/process_environment.cpp',
     override_options: light_optimization,
-    dependencies: [node, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
-  dependencies: [node, client, net, import_formats])
+    dependencies: [node, backup, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
+  dependencies: [node, backup, client, net, import_formats])

@@ -25,7 +25,8 @@ std::string bucket_names_json(const kv::BucketNames& page) {
 std::string backup_bucket_json(const cluster::State& state, const std::string& name,
                                std::uint64_t generation, const BucketContents& contents) {
   Json properties = Json::parse(bucket_json(state, name));
-  Json document{{"name", name}, {"configured", properties.at("configured")}, {"generation", generation}};
+  Json document{
+      {"name", name}, {"configured", properties.at("configured")}, {"generation", generation}};
   for (const char* const read_only : {"name", "configured", "change", "warnings", "era"})
     properties.erase(read_only);
   document["properties"] = std::move(properties);

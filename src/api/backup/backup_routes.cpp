@@ -61,10 +61,11 @@ std::optional<Problem> problem_with_generation(const Services& with, const kv::R
   const std::uint64_t generation = with.metadata.view()->bucket(range.bucket).generation;
   if (generation == range.generation) return std::nullopt;
   const bool behind = generation < range.generation;
-  return problem_of(kv::Failure{behind ? kv::FailureCode::stale_epoch : kv::FailureCode::cursor_too_old,
-                                behind ? "this node does not know that generation of the bucket yet"
-                                       : "the bucket was dropped or truncated meanwhile",
-                                behind});
+  return problem_of(
+      kv::Failure{behind ? kv::FailureCode::stale_epoch : kv::FailureCode::cursor_too_old,
+                  behind ? "this node does not know that generation of the bucket yet"
+                         : "the bucket was dropped or truncated meanwhile",
+                  behind});
 }
 
 bool is_strong_bucket(const Services& with, const std::string& bucket) {
@@ -84,7 +85,8 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
     BackupRecord record = each.record();
     if (!keys.insert(record.key).second || record.key.size() > kv::key_size_max ||
         !std::ranges::all_of(record.values, is_storable))
-      return Problem(400, "bad_body", "a record repeats a key, or exceeds the limits of keys and values");
+      return Problem(400, "bad_body",
+                     "a record repeats a key, or exceeds the limits of keys and values");
     if (keys.size() > restore_records_max)
       return Problem(413, "batch_too_large",
                      "a request has at most " + std::to_string(restore_records_max) + " records");
@@ -93,7 +95,8 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
     });
     if (!record.values.empty()) batch.records.push_back(std::move(record));
   }
-  if (!each.status()) return Problem(400, "bad_body", "the body is not a sequence of backup records");
+  if (!each.status())
+    return Problem(400, "bad_body", "the body is not a sequence of backup records");
   return keys.size() - batch.records.size();
 }
 
@@ -115,7 +118,8 @@ HttpResponse no_backups(const Call& call) {
 
 HttpResponse get_backup_info(const Call& call) {
   const Services& with = call.services;
-  return json_response(call.asked, backup_info_json(*with.administration.state(), *with.metadata.view(), with.clock.wall()));
+  return json_response(call.asked, backup_info_json(*with.administration.state(),
+                                                    *with.metadata.view(), with.clock.wall()));
 }
 
 Task<HttpResponse> get_backup_buckets(Call call) {
@@ -142,13 +146,15 @@ Task<HttpResponse> get_backup_bucket(Call call) {
   const bool is_strong = is_strong_bucket(with, range.bucket);
   BucketContents contents;
   if (query->empty) {
-    Task<Checked<bool>> look = (is_strong ? is_strong_empty : is_ordinary_empty)(with, range.bucket, range.deadline);
+    Task<Checked<bool>> look =
+        (is_strong ? is_strong_empty : is_ordinary_empty)(with, range.bucket, range.deadline);
     const Checked<bool> empty = co_await std::move(look);
     if (!empty) co_return problem_response(empty.error(), call.asked);
     contents.empty = *empty;
   }
   if (is_strong) contents.bytes = co_await strong_bucket_size(with, range.bucket, range.deadline);
-  co_return json_response(call.asked, backup_bucket_json(*state, range.bucket, range.generation, contents));
+  co_return json_response(call.asked,
+                          backup_bucket_json(*state, range.bucket, range.generation, contents));
 }
 
 Task<HttpResponse> get_backup_records(Call call) {
@@ -176,13 +182,14 @@ Task<HttpResponse> post_backup_records(Call call) {
   const Services& with = call.services;
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  RestoreBatch batch{call.name.bucket, std::move(call.request.body), {},
-                     query->repeated,  with.clock.wall(),            query->range.deadline};
+  RestoreBatch batch{call.name.bucket,  std::move(call.request.body), {}, query->repeated,
+                     with.clock.wall(), query->range.deadline};
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_generation(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
-  Task<std::optional<Problem>> writing = (is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary)(call, batch);
+  Task<std::optional<Problem>> writing =
+      (is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary)(call, batch);
   problem = co_await std::move(writing);
   if (auto changed = problem_with_generation(with, query->range)) problem = std::move(changed);
   if (!problem)
@@ -201,7 +208,8 @@ Task<HttpResponse> post_backup_era(Call call) {
   // A number that is too large stays too large, for the cluster to refuse.
   cluster::CommandBody command = cluster::RaiseEra{static_cast<cluster::Era>(
       std::min<std::uint64_t>(*above, std::numeric_limits<cluster::Era>::max()))};
-  Task<Result<cluster::Applied>> raising = with.administration.carry_out(std::move(command), origin_of(call), deadline);
+  Task<Result<cluster::Applied>> raising =
+      with.administration.carry_out(std::move(command), origin_of(call), deadline);
   const Result<cluster::Applied> applied = co_await std::move(raising);
   if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
   call.caller.describe_change(applied->what);

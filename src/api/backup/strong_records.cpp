@@ -10,7 +10,8 @@ namespace ouro::api {
 namespace {
 
 /// Packs the keys into transactions that each stay on one shard, and so need one log entry.
-std::vector<strong::Txn> restoring_transactions(const cluster::View& view, const RestoreBatch& batch) {
+std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
+                                                const RestoreBatch& batch) {
   struct Open {
     strong::Txn txn{};
     std::size_t size = 0;
@@ -24,7 +25,8 @@ std::vector<strong::Txn> restoring_transactions(const cluster::View& view, const
                                              ring::placement_part(record.key, bucket.placement));
     Open& open = shards[cluster::shard_of(token, bucket.shards)];
     // A repeated put reads the value that it replaces, which counts towards another limit.
-    const std::size_t size = record.key.size() + value.bytes.size() + value.meta.size() + value.content_type.size();
+    const std::size_t size =
+        record.key.size() + value.bytes.size() + value.meta.size() + value.content_type.size();
     if (open.txn.then.size() == strong::txn_items_max ||
         (open.size > 0 && open.size + size > strong::txn_write_size_max / 2))
       transactions.push_back(std::exchange(open, {}).txn);
@@ -53,7 +55,8 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   std::optional<Problem> problem;
   std::vector<Task<void>> operations;
   for (strong::Txn& txn : restoring_transactions(*with.metadata.view(), batch))
-    operations.push_back(execute_restoring(*with.strong, {batch.bucket, batch.deadline}, std::move(txn), problem));
+    operations.push_back(
+        execute_restoring(*with.strong, {batch.bucket, batch.deadline}, std::move(txn), problem));
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;
@@ -67,14 +70,16 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   list.values = list.snapshot = true;
   list.cursor = std::move(request.cursor);
   strong::Target target{std::move(request.bucket), request.deadline};
-  strong::Outcome<strong::Listing> listing = co_await with.strong->list(std::move(target), std::move(list));
+  strong::Outcome<strong::Listing> listing =
+      co_await with.strong->list(std::move(target), std::move(list));
   if (!listing) co_return problem_of(listing.error());
   RecordPage page;
   if (listing->more) page.cursor = std::move(listing->cursor);
   for (strong::Listed& item : listing->items) {
     if (item.value.lease != 0) continue;
     const kv::FoundValue value = found_value(std::move(item.value), with.clock.wall());
-    append_record(page.records, {item.key, {{value.content_type, value.meta, value.expires, value.value}}});
+    append_record(page.records,
+                  {item.key, {{value.content_type, value.meta, value.expires, value.value}}});
   }
   co_return page;
 }
@@ -90,7 +95,8 @@ Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, In
     more = listing->more;
     list.cursor = listing->cursor;
   }
-  const strong::Outcome<strong::HeldLocks> held = co_await with.strong->list_locks(target, std::string(), 1);
+  const strong::Outcome<strong::HeldLocks> held =
+      co_await with.strong->list_locks(target, std::string(), 1);
   if (!held) co_return problem_of(held.error());
   co_return held->locks.empty();
 }

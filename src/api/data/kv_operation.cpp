@@ -4,6 +4,7 @@
 #include "api/http/text.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
 namespace ouro::api {
@@ -14,6 +15,15 @@ constexpr std::string_view default_content_type = "application/octet-stream";
 std::optional<std::string> context_of(const KvFields& fields) {
   if (fields.context.data() == nullptr) return std::nullopt;
   return std::string(fields.context);
+}
+
+std::optional<std::uint64_t> parse_ttl(std::string_view text) {
+  constexpr std::uint64_t seconds_max = std::uint64_t{100} * 365 * 86'400;
+  std::uint64_t seconds = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
+  if (error != std::errc() || end != text.data() + text.size() || seconds > seconds_max)
+    return std::nullopt;
+  return seconds;
 }
 
 unsigned replicas_of(const cluster::View& view, const std::string& bucket) {
@@ -61,10 +71,10 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
 
   std::optional<std::uint64_t> ttl;
   if (fields->ttl.data() != nullptr) {
-    ttl = parse_number(fields->ttl);
+    ttl = parse_ttl(fields->ttl);
     if (!ttl)
       return Problem(400, "bad_ttl",
-                     "Ouro-TTL is a number of seconds of at most 9 digits; 0: the value stays");
+                     "Ouro-TTL is a number of seconds up to 100 years; 0: the value stays");
   }
   kv::Put put = put_of(request, std::move(name), terms, *fields);
   put.ttl_seconds = ttl;

@@ -28,10 +28,10 @@ Json phases_of(const cluster::View& view) {
   return phases;
 }
 
-Json member(const cluster::Node& node, const Reachable& reachable) {
+Json member(const cluster::Node& node, const Reachable& reachable, bool https) {
   return {{"id", to_integer(node.id)},
           {"name", node.name},
-          {"http", "http://" + address_text(node.host, node.http_port)},
+          {"http", (https ? "https://" : "http://") + address_text(node.host, node.http_port)},
           {"peer", address_text(node.host, node.peer_port)},
           {"zone", node.zone},
           {"weight", node.weight},
@@ -45,6 +45,9 @@ Json sibling(const kv::FoundValue& value) {
   if (value.expires != 0) entry["expires"] = rfc3339(value.expires);
   for (const MetaItem& item : read_meta(value.meta))
     if (item.is_users()) entry["meta"][std::string(item.name)] = item.value;
+  if (!fits_json_object(value.meta))
+    entry["meta_base64"] = encode_base64(value.meta, Base64::standard);
+  if (!is_utf8(value.content_type)) put_bytes(entry, "content_type", value.content_type);
   put_bytes(entry, "value", value.value.view());
   return entry;
 }
@@ -99,11 +102,11 @@ std::string siblings_json(const kv::Found& found) {
 }
 
 std::string ring_json(const cluster::View& view, const cluster::State& state,
-                      const Reachable& reachable, WallTime as_of) {
+                      const Reachable& reachable, WallTime as_of, bool https) {
   Json nodes = Json::array();
   for (const cluster::Node& node : view.nodes()) {
     const std::size_t arcs = view.ring().arcs_of(node.id).size();
-    Json entry = member(node, reachable);
+    Json entry = member(node, reachable, https);
     const auto status = cluster::status(state, node.id);
     if (status) entry["status"] = cluster::name(*status);
     entry["arcs"] = arcs;

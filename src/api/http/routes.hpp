@@ -27,6 +27,14 @@ Task<HttpResponse> run_batch(Call call);
 // watch_routes.cpp
 Task<HttpResponse> watch_bucket(Call call);
 
+// backup/backup_routes.cpp
+HttpResponse get_backup_info(const Call& call);
+Task<HttpResponse> get_backup_buckets(Call call);
+Task<HttpResponse> get_backup_bucket(Call call);
+Task<HttpResponse> get_backup_records(Call call);
+Task<HttpResponse> post_backup_records(Call call);
+Task<HttpResponse> post_backup_era(Call call);
+
 // ring_routes.cpp
 HttpResponse get_ring(const Call& call);
 HttpResponse get_place(const Call& call);

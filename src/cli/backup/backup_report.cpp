@@ -37,7 +37,8 @@ void print_backup_json(const Json& document) {
 
 void warn_of_missed_nodes(const backup::Summary& summary) {
   if (summary.missed.empty()) return;
-  say(fmt::format("warning: {} did not respond during backup {}. An unreachable node may hold "
+  say(
+      fmt::format("warning: {} did not respond during backup {}. An unreachable node may hold "
                   "hints, or writes that no other node has; the backup does not contain those",
                   fmt::join(summary.missed, ", "), summary.id));
 }
@@ -71,14 +72,16 @@ int print_report(const backup::CreateReport& report, bool json) {
 
 int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
   Json backups = Json::array();
-  std::vector<std::vector<std::string>> rows{{"ID", "CLUSTER", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
+  std::vector<std::vector<std::string>> rows{
+      {"ID", "CLUSTER", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
   for (const backup::CatalogEntry& entry : catalog) {
     const backup::Summary& summary = entry.summary;
     Json& item = backups.emplace_back(summary_json(summary));
     item.update(Json{{"complete", entry.complete()}, {"missing_chunks", entry.missing_chunks}});
     if (!entry.damage.empty()) item["problem"] = entry.damage;
-    rows.push_back({summary.id, fmt::format("{:016x}", summary.cluster), std::to_string(summary.buckets),
-                    std::to_string(summary.keys), size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
+    rows.push_back({summary.id, fmt::format("{:016x}", summary.cluster),
+                    std::to_string(summary.buckets), std::to_string(summary.keys),
+                    size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
     if (!entry.damage.empty()) std::fill(rows.back().begin() + 1, rows.back().end() - 1, "?");
   }
   if (json)
@@ -95,10 +98,12 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
   std::size_t bad = 0;
   for (const auto& [summary, problems] : backups) {
     bad += problems.empty() ? 0 : 1;
-    items.emplace_back(summary_json(summary)).update(Json{{"ok", problems.empty()}, {"problems", problems}});
+    items.emplace_back(summary_json(summary))
+        .update(Json{{"ok", problems.empty()}, {"problems", problems}});
     if (json) continue;
     fmt::print("backup {}: {}\n", summary.id,
-               problems.empty() ? "ok, " + with_noun(summary.keys, "key") : with_noun(problems.size(), "problem"));
+               problems.empty() ? "ok, " + with_noun(summary.keys, "key")
+                                : with_noun(problems.size(), "problem"));
     for (const std::string& problem : problems) fmt::print("  {}\n", escaped(problem));
   }
   if (json) print_backup_json(Json{{"backups", std::move(items)}});
@@ -125,8 +130,10 @@ int print_report(const backup::RestoreReport& report, bool json) {
   if (report.problems.empty()) return done;
   std::fflush(stdout);
   for (const std::string& problem : report.problems) say(problem);
-  say_error("the restore is incomplete: " + with_noun(report.problems.size(), "chunk") + " could not be read",
-            "repair the destination and repeat the command, or restore another backup with --backup");
+  say_error(
+      "the restore is incomplete: " + with_noun(report.problems.size(), "chunk") +
+          " could not be read",
+      "repair the destination and repeat the command, or restore another backup with --backup");
   return failed;
 }
 

@@ -21,9 +21,11 @@ std::string first_given(const std::string& flag, std::initializer_list<const cha
 }
 
 Result<backup::S3Credentials> load_s3_credentials(const std::string& flag) {
-  backup::S3Credentials variables{environment("AWS_ACCESS_KEY_ID"), environment("AWS_SECRET_ACCESS_KEY"),
+  backup::S3Credentials variables{environment("AWS_ACCESS_KEY_ID"),
+                                  environment("AWS_SECRET_ACCESS_KEY"),
                                   environment("AWS_SESSION_TOKEN")};
-  if (flag.empty() && !variables.access_key.empty() && !variables.secret_key.empty()) return variables;
+  if (flag.empty() && !variables.access_key.empty() && !variables.secret_key.empty())
+    return variables;
   const std::string path = first_given(flag, {"AWS_SHARED_CREDENTIALS_FILE"});
   if (path.empty())
     return Error{ErrorCode::invalid_argument,
@@ -36,12 +38,14 @@ Result<backup::S3Credentials> load_s3_credentials(const std::string& flag) {
 
 }  // namespace
 
-Result<std::unique_ptr<backup::ObjectStore>> open_destination(const DestinationArguments& arguments) {
+Result<std::unique_ptr<backup::ObjectStore>> open_destination(
+    const DestinationArguments& arguments) {
   using Store = std::unique_ptr<backup::ObjectStore>;
   const std::string& destination = arguments.destination;
   if (!destination.starts_with("s3://")) {
     if (destination.empty() || destination.find("://") != destination.npos)
-      return Error{ErrorCode::invalid_argument, "the destination must be a directory or s3://BUCKET[/PREFIX]"};
+      return Error{ErrorCode::invalid_argument,
+                   "the destination must be a directory or s3://BUCKET[/PREFIX]"};
     return Store(std::make_unique<backup::DirectoryStore>(destination));
   }
   const backup::S3Settings settings{

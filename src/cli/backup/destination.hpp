@@ -19,6 +19,7 @@ struct DestinationArguments {
 
 /// Credentials come from a file or the environment, and never from an instance metadata service.
 /// Touches nothing at the destination. Error invalid_argument.
-Result<std::unique_ptr<backup::ObjectStore>> open_destination(const DestinationArguments& arguments);
+Result<std::unique_ptr<backup::ObjectStore>> open_destination(
+    const DestinationArguments& arguments);
 
 }  // namespace ouro::cli

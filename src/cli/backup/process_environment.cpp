@@ -30,7 +30,8 @@ std::string backup_progress_line(const std::string& phase, std::uint64_t done, s
   const std::string speed = size_text(static_cast<std::uint64_t>(rate)) + "/s";
   if (done == 0 || total <= done) return fmt::format("{}  {}  {}", phase, size_text(done), speed);
   return fmt::format("{}  {}%  {} of {}  {}  ETA {}", phase, done * 100 / total, size_text(done),
-                     size_text(total), speed, duration_text(static_cast<double>(total - done) / rate));
+                     size_text(total), speed,
+                     duration_text(static_cast<double>(total - done) / rate));
 }
 
 std::uint64_t ProcessEnvironment::next() {
@@ -68,7 +69,8 @@ void ProcessEnvironment::notify(const std::string& message) {
 void ProcessEnvironment::progress(const char* phase, std::uint64_t done, std::uint64_t total) {
   const std::lock_guard lock(mutex_);
   // The first phase is timed from the start of the operation.
-  if (!phase_.empty() && (phase_ != phase || done < done_)) phase_began_ = std::chrono::steady_clock::now();
+  if (!phase_.empty() && (phase_ != phase || done < done_))
+    phase_began_ = std::chrono::steady_clock::now();
   phase_ = phase;
   done_ = done;
   total_ = total;
@@ -98,7 +100,8 @@ bool ProcessEnvironment::confirm(const std::string& question) {
   return yes;
 }
 
-void ProcessEnvironment::run(backup::DestinationLock& lock, const std::function<void()>& operation) {
+void ProcessEnvironment::run(backup::DestinationLock& lock,
+                             const std::function<void()>& operation) {
   SignalQueue signals;  // before the thread, which inherits the blocked signals
   phase_began_ = std::chrono::steady_clock::now();
   next_draw_ = phase_began_ + std::chrono::seconds(1);

@@ -105,7 +105,6 @@ api = declare_dependency(
     'backup/backup_json.cpp',
     'backup/backup_routes.cpp',
     'backup/ordinary_records.cpp',
-    'backup/strong_records.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),

@@ -57,7 +57,7 @@ class HttpCluster final : public Cluster {
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
       return ClusterInfo{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
-                         json.at("time_us"), json.at("era"), json.at("nodes")};
+                         json.at("time_us"), json.at("nodes")};
     });
   }
 
@@ -89,10 +89,9 @@ class HttpCluster final : public Cluster {
     const std::string target = bucket_path("buckets", name) + (check_empty ? "?empty=1" : "");
     return parse_response<BucketState>(send("GET", target), [](const nlohmann::json& json) {
       const nlohmann::json& properties = json.at("properties");
-      BucketInfo info{json.at("name"), json.at("configured"), properties.at("conflict") == "strong",
-                      json.at("generation"), properties.dump()};
-      return BucketState{std::move(info), json.value("bytes", std::uint64_t{0}),
-                         json.value("empty", false)};
+      BucketInfo info{json.at("name"), json.at("configured"), json.at("generation"),
+                      properties.dump()};
+      return BucketState{std::move(info), json.value("empty", false)};
     });
   }
 
@@ -110,10 +109,6 @@ class HttpCluster final : public Cluster {
 
   Status import_access(const std::string& access) override {
     return status_of(send("POST", "/v1/auth/import", access));
-  }
-
-  Status raise_era(std::uint64_t above) override {
-    return status_of(send("POST", "/v1/backup/era", fmt::format(R"({{"above":{}}})", above)));
   }
 
   Status configure(const std::string& bucket, const std::string& properties) override {

@@ -1,18 +1,13 @@
 // /v1/backup: what `ouro backup` reads and writes.
-#include "api/admin/cluster_problem.hpp"
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
-#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
-#include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/coroutine.hpp"
-#include "strong/admin.hpp"
 
 #include <charconv>
 #include <chrono>
-#include <limits>
 #include <set>
 #include <utility>
 
@@ -68,10 +63,6 @@ std::optional<Problem> problem_with_generation(const Services& with, const kv::R
                   behind});
 }
 
-bool is_strong_bucket(const Services& with, const std::string& bucket) {
-  return with.metadata.view()->bucket(bucket).conflicts == cluster::Conflicts::strong;
-}
-
 bool is_storable(const RecordValue& value) {
   return value.bytes.size() <= kv::value_size_max && value.meta.size() <= kv::meta_size_max &&
          value.content_type.size() <= kv::content_type_size_max && is_well_formed_meta(value.meta);
@@ -98,15 +89,6 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
   if (!each.status())
     return Problem(400, "bad_body", "the body is not a sequence of backup records");
   return keys.size() - batch.records.size();
-}
-
-Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket, Instant deadline) {
-  strong::AdminRequest request{std::move(bucket), "", deadline};
-  const auto shards = co_await with.strong_admin->status(std::move(request));
-  std::uint64_t bytes = 0;
-  if (shards)
-    for (const strong::ShardStatus& shard : *shards) bytes += shard.bytes.value_or(0);
-  co_return bytes;
 }
 
 /// Handlers in tests can be without a store.
@@ -143,16 +125,12 @@ Task<HttpResponse> get_backup_bucket(Call call) {
   if (!query) co_return problem_response(query.error(), call.asked);
   const kv::RangeRead& range = query->range;
   const auto state = with.administration.state();
-  const bool is_strong = is_strong_bucket(with, range.bucket);
   BucketContents contents;
   if (query->empty) {
-    Task<Checked<bool>> look =
-        (is_strong ? is_strong_empty : is_ordinary_empty)(with, range.bucket, range.deadline);
-    const Checked<bool> empty = co_await std::move(look);
+    const Checked<bool> empty = co_await is_ordinary_empty(with, range.bucket, range.deadline);
     if (!empty) co_return problem_response(empty.error(), call.asked);
     contents.empty = *empty;
   }
-  if (is_strong) contents.bytes = co_await strong_bucket_size(with, range.bucket, range.deadline);
   co_return json_response(call.asked,
                           backup_bucket_json(*state, range.bucket, range.generation, contents));
 }
@@ -162,15 +140,8 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (with.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  Checked<RecordPage> page = RecordPage();
-  if (is_strong_bucket(with, call.name.bucket)) {
-    page = co_await read_strong(with, query->range);
-  } else {
-    kv::Outcome<RecordPage> read = co_await with.backup->read(query->range);
-    page = read ? Checked<RecordPage>(*std::move(read)) : problem_of(read.error());
-  }
-  if (auto problem = problem_with_generation(with, query->range)) page = *std::move(problem);
-  if (!page) co_return problem_response(page.error(), call.asked);
+  const kv::Outcome<RecordPage> page = co_await with.backup->read(query->range);
+  if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "application/octet-stream");
   set_body(response, call.asked, SharedBytes(encode_record_page(*page)));
@@ -188,9 +159,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_generation(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
-  Task<std::optional<Problem>> writing =
-      (is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary)(call, batch);
-  problem = co_await std::move(writing);
+  problem = co_await restore_ordinary(call, batch);
   if (auto changed = problem_with_generation(with, query->range)) problem = std::move(changed);
   if (!problem)
     co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +
@@ -198,23 +167,6 @@ Task<HttpResponse> post_backup_records(Call call) {
   // Other keys may be written. This also keeps a client from resending it without `repeated`.
   problem->indeterminate = problem->indeterminate || problem->retryable;
   co_return problem_response(*problem, call.asked);
-}
-
-Task<HttpResponse> post_backup_era(Call call) {
-  const Services& with = call.services;
-  const Checked<std::uint64_t> above = parse_era_request(call.request.body.view());
-  if (!above) co_return problem_response(above.error(), call.asked);
-  const Instant deadline = with.clock.now() + backup_request_time;
-  // A number that is too large stays too large, for the cluster to refuse.
-  cluster::CommandBody command = cluster::RaiseEra{static_cast<cluster::Era>(
-      std::min<std::uint64_t>(*above, std::numeric_limits<cluster::Era>::max()))};
-  Task<Result<cluster::Applied>> raising =
-      with.administration.carry_out(std::move(command), origin_of(call), deadline);
-  const Result<cluster::Applied> applied = co_await std::move(raising);
-  if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
-  call.caller.describe_change(applied->what);
-  co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
-  co_return new_response(204, call.asked);
 }
 
 }  // namespace ouro::api

@@ -33,7 +33,6 @@ Task<HttpResponse> get_backup_buckets(Call call);
 Task<HttpResponse> get_backup_bucket(Call call);
 Task<HttpResponse> get_backup_records(Call call);
 Task<HttpResponse> post_backup_records(Call call);
-Task<HttpResponse> post_backup_era(Call call);
 
 // ring_routes.cpp
 HttpResponse get_ring(const Call& call);

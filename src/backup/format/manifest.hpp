@@ -32,7 +32,6 @@ struct Segment {
 struct BucketInfo {
   std::string name{};
   bool configured = false;  ///< Otherwise `properties` were the cluster's defaults.
-  bool strong = false;
   std::uint64_t generation = 0;
   std::string properties{};  ///< A JSON object.
 };
@@ -57,8 +56,7 @@ struct Summary {
 
 struct Manifest {
   Summary summary{};
-  std::uint64_t era = 0;  ///< The highest that the cluster had issued when the backup ended.
-  std::string access{};   ///< Users and roles, as JSON.
+  std::string access{};  ///< Users and roles, as JSON.
   std::vector<BucketBackup> buckets{};
 };
 

@@ -159,11 +159,7 @@ class RestoreRun {
     const Result<std::vector<BucketState>> states = targets(true);
     if (!states) return states.error();
     Status status = check_replacement(*states);
-    // These two can be refused, so they come before anything is deleted.
-    const bool has_strong =
-        std::ranges::any_of(manifest_.buckets, [](const auto& b) { return b.info.strong; });
-    if (status && manifest_.era > 0 && (has_strong || options_.buckets.empty()))
-      status = retried([&] { return cluster_.raise_era(manifest_.era); });
+    // This can be refused, so it comes before anything is deleted.
     if (status && options_.access)
       status = retried([&] { return cluster_.import_access(manifest_.access); });
     if (!status) return status;
@@ -183,12 +179,12 @@ class RestoreRun {
       environment_.notify(
           fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
                       bucket.name, info_.nodes));
-    const Preparation steps = prepare_bucket(bucket, properties->loading, target);
+    const Preparation steps = prepare_bucket(bucket, properties->final, target);
     Status status;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && steps.configure)
-      status = retried([&] { return cluster_.configure(bucket.name, properties->loading); });
+      status = retried([&] { return cluster_.configure(bucket.name, properties->final); });
     return status;
   }
 
@@ -260,15 +256,8 @@ class RestoreRun {
   }
 
   Status finish() {
-    for (const BucketBackup& bucket : manifest_.buckets) {
+    for (const BucketBackup& bucket : manifest_.buckets)
       report_.buckets.push_back(bucket.info.name);
-      const Result<FittedProperties> properties = fit_properties(bucket.info, info_.nodes);
-      if (!properties) return properties.error();
-      if (properties->final == properties->loading || !report_.problems.empty()) continue;
-      const Status set =
-          retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
-      if (!set) return cannot_restore(bucket.info.name, set.error());
-    }
     if (report_.resumed && options_.access)
       if (const Status set = retried([&] { return cluster_.import_access(manifest_.access); });
           !set)

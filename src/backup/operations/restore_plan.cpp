@@ -29,7 +29,6 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
 }
 
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
-  constexpr std::uint64_t strong_value_max = std::uint64_t{1} << 20;
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
     return Error{ErrorCode::corruption,
@@ -42,21 +41,15 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
     fitted.lowered = true;
   }
   fitted.final = properties.dump();
-  // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
-  const auto limit = properties.find("value_max");
-  if (bucket.strong && limit != properties.end() && *limit < strong_value_max)
-    *limit = strong_value_max;
-  fitted.loading = properties.dump();
   return fitted;
 }
 
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target) {
-  const bool strong = source.strong || target.info.strong;
-  const bool same = !strong && properties == target.info.properties;
+  const bool same = properties == target.info.properties;
   Preparation steps;
   steps.truncate = same && !target.empty;
-  steps.drop = !same && (!target.empty || (strong && target.info.configured));
+  steps.drop = !same && !target.empty;
   steps.configure = !same || (source.configured && !target.info.configured);
   return steps;
 }

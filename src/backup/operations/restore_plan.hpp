@@ -17,9 +17,8 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
                                                  const std::string& rename);
 
 struct FittedProperties {
-  std::string final{};    ///< With quorums that a cluster of this size can meet.
-  std::string loading{};  ///< The same, but accepting every value that the bucket may hold.
-  bool lowered = false;   ///< A quorum was lowered.
+  std::string final{};   ///< With quorums that a cluster of this size can meet.
+  bool lowered = false;  ///< A quorum was lowered.
 };
 /// Error corruption if the properties are not a JSON object.
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
@@ -32,7 +31,6 @@ struct Preparation {
 
   bool operator==(const Preparation&) const = default;
 };
-/// A strong bucket is always created anew, which gives it a new era.
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target);
 

@@ -32,6 +32,7 @@ tags:
   - { name: cluster, description: "Membership and topology changes." }
   - { name: repair, description: Hinted handoff and anti-entropy. }
   - { name: auth, description: "Users, roles and tokens." }
+  - { name: backup, description: What ouro backup reads and writes. }
   - { name: node, description: "Health, statistics and configuration." }
 
 # Removed from the served document.
@@ -98,7 +99,7 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" }, description: "Seconds until the value expires; 0 means never." }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" }, description: "Seconds until the value expires; 0 means never." }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
@@ -171,7 +172,7 @@ paths:
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" } }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" } }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
       requestBody: { required: true, content: { "*/*": {} } }
@@ -276,6 +277,134 @@ paths:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
       responses:
         "204": { description: The keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+
+  /v1/backup:
+    get:
+      operationId: get_backup_info
+      tags: [backup]
+      summary: Identify the cluster for a backup or a restore
+      responses:
+        "200":
+          description: The cluster.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [cluster, time_us, nodes]
+                properties:
+                  cluster: { type: string, description: Its id in hexadecimal. }
+                  time_us: { type: integer, description: Microseconds since 1970. }
+                  nodes: { type: integer, description: The number of nodes that own data. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/buckets:
+    get:
+      operationId: get_backup_buckets
+      tags: [backup]
+      summary: List the buckets that have properties, keys or hints
+      parameters:
+        - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+      responses:
+        "200":
+          description: A page of names. A name can occur more than once.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [buckets, missed]
+                properties:
+                  buckets: { type: array, items: { type: string } }
+                  missed: { type: array, items: { type: string }, description: Nodes that did not respond. }
+                  cursor: { type: string, description: Absent on the last page. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/buckets/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_backup_bucket
+      tags: [backup]
+      summary: Get the properties and the generation of a bucket
+      parameters:
+        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints." }
+      responses:
+        "200":
+          description: The bucket.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, configured, generation, properties]
+                properties:
+                  name: { type: string }
+                  configured: { type: boolean }
+                  generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
+                  properties: { $ref: "#/components/schemas/PropertiesWanted" }
+                  empty: { type: boolean }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_backup_bucket
+      tags: [backup]
+      summary: Configure a bucket for a restore
+      description: The same as PUT /v1/buckets/{bucket}, for a user with the verb backup.
+      requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
+      responses:
+        "200": *bucket
+        "201": *bucket
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_backup_bucket
+      tags: [backup]
+      summary: Drop or truncate a bucket for a restore
+      description: The same as DELETE /v1/buckets/{bucket}, for a user with the verb backup.
+      parameters:
+        - { name: keep, in: query, schema: { enum: [properties] } }
+      responses:
+        "204": { description: The keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/records/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_backup_records
+      tags: [backup]
+      summary: Read a page of a token range
+      description: >-
+        Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
+        if an arc has no read quorum.
+      parameters:
+        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
+        - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
+        - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+      responses:
+        "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: post_backup_records
+      tags: [backup]
+      summary: Restore records
+      description: After an error some of the keys may be written. Send the request again with repeated=1.
+      parameters:
+        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
+      requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
+      responses:
+        "200":
+          description: All keys are written or have expired.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [restored, expired]
+                properties:
+                  restored: { type: integer }
+                  expired: { type: integer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -870,6 +999,8 @@ components:
         last_modified: { $ref: "#/components/schemas/Time" }
         expires: { $ref: "#/components/schemas/Time" }
         meta: { type: object, additionalProperties: { type: string } }
+        meta_base64: { type: string, description: "The stored metadata verbatim, if meta does not represent all of it." }
+        content_type_base64: { type: string, description: Present if the content type is not UTF-8. }
         value: { type: string }
         value_base64: { type: string }
     Siblings:
@@ -921,6 +1052,8 @@ components:
               value: { type: string }
               value_base64: { type: string }
               content_type: { type: string }
+              content_type_base64: { type: string }
+              meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
               ttl: { type: integer }
               idempotency_key: { type: string }

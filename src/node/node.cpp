@@ -501,6 +501,9 @@ kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->shard(loop
 kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
 kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
 kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }
+kv::BackupSource& Node::backup_source(std::size_t at) {
+  return impl_->shard(at).many->backup_source();
+}
 kv::Watcher& Node::watcher(std::size_t loop) { return impl_->shard(loop).many->watcher(); }
 
 }  // namespace ouro::node

@@ -6,6 +6,7 @@
 #include "cluster/administration.hpp"
 #include "cluster/state/identity.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/feed/watcher.hpp"
 #include "kv/hints/hint_limits.hpp"
@@ -159,6 +160,7 @@ class Node {
   kv::Hints& hints(std::size_t loop);
   kv::Batcher& batcher(std::size_t loop);
   kv::Lister& lister(std::size_t loop);
+  kv::BackupSource& backup_source(std::size_t loop);
   kv::Watcher& watcher(std::size_t loop);
 
  private:

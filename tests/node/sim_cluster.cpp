@@ -241,6 +241,17 @@ Task<std::optional<kv::Outcome<kv::Listing>>> SimCluster::list(NodeId at, kv::Li
   return as_client(at, &Node::lister, &kv::Lister::list, std::move(request), time);
 }
 
+Task<std::optional<kv::Outcome<RecordPage>>> SimCluster::read_range(NodeId at,
+                                                                    kv::RangeRead request,
+                                                                    Duration time) {
+  return as_client(at, &Node::backup_source, &kv::BackupSource::read, std::move(request), time);
+}
+
+Task<std::optional<kv::Outcome<kv::BucketNames>>> SimCluster::backup_buckets(NodeId at,
+                                                                             Duration time) {
+  return ask(at, node(at).backup_source(0).buckets("", deadline(at, time)), time);
+}
+
 Task<std::optional<kv::Outcome<kv::Found>>> SimCluster::get(NodeId at, kv::KeyName name,
                                                             std::optional<unsigned> r,
                                                             Duration time) {

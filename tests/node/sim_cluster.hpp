@@ -101,6 +101,10 @@ class SimCluster final : public sim::Victims {
   Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time);
   /// The request's deadline is `time` from now.
   Task<std::optional<kv::Outcome<kv::Listing>>> list(NodeId at, kv::List request, Duration time);
+  Task<std::optional<kv::Outcome<RecordPage>>> read_range(NodeId at, kv::RangeRead request,
+                                                          Duration time);
+  /// The first page.
+  Task<std::optional<kv::Outcome<kv::BucketNames>>> backup_buckets(NodeId at, Duration time);
 
   /// What a watch tells within `time`, and where it goes on.
   struct Heard {

@@ -41,4 +41,5 @@ suites += {'api': [
     'request_headers_test.cpp',
     'used_buckets_test.cpp',
     'tls_faults_test.cpp',
+    'access_test.cpp',
   ), [api, sim, json]]}

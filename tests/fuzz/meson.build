@@ -1,5 +1,6 @@
 # One libFuzzer target per input that strangers write, or a failing disk.
 fuzz_targets = {
+  'access': [api],
   'engine_block': [engine],
   'engine_log': [engine, sim],
   'engine_manifest': [engine, sim],
@@ -12,7 +13,7 @@ fuzz_targets = {
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [engine, sim, net, import_formats, cluster]
+fuzz_uses = [api, engine, sim, net, import_formats, cluster]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))

@@ -5,6 +5,7 @@
 // The targets check by themselves, and end the process if something is wrong; the sanitizers see
 // what they cannot.
 #include "base/random.hpp"
+#include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
 #include "net/tls/certificate_authority.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
@@ -17,6 +18,7 @@
 
 // Each is the LLVMFuzzerTestOneInput of its file, renamed by the build.
 extern "C" {
+int fuzz_access(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_block(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_manifest(const std::uint8_t* data, std::size_t size);
@@ -111,6 +113,21 @@ TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing
   play(fuzz_tls, {"\5" + hello, "\1" + hello}, 300);
   play(fuzz_tls, {"\2" + net::create_authority(std::chrono::days(1)).certificate}, 100);
   play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
+}
+
+TEST_CASE("damaged tokens, roles and users are refused, or fit the metadata log") {
+  const std::string grants =
+      R"("grants":[{"bucket":"b","prefix":"t1/","verbs":["read","list"]},{"verbs":["metrics"]}])";
+  cluster::ChangeAccess change;
+  change.users["u"] = cluster::User{{"admin"}, 5};
+  change.tokens["0123456789abcdef"] = cluster::AccessToken{"u", std::string(32, 'd'), 1, 2, 0};
+  play(fuzz_access,
+       {"ouro_0123456789abcdef_" + std::string(64, 'e') + "_17", "{" + grants + "}",
+        R"({"roles":["monitor"],"rate_limit":10})", R"({"user":"u","ttl":3600})",
+        R"({"roles":[{"name":"r",)" + grants + R"(}],"users":[{"name":"u","roles":["r"]}]})",
+        "{\"grants\":" + std::string(2000, '[') + std::string(2000, ']') + "}",
+        cluster::encode_command({change, {}})},
+       2'000);
 }
 
 TEST_CASE("whatever strangers send is refused or read, and harms nothing") {

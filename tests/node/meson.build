@@ -39,4 +39,5 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
+    'access_sim_test.cpp',
   ), [sim_cluster, json]]}

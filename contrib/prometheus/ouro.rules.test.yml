@@ -125,3 +125,45 @@ tests:
             exp_annotations:
               summary: The peer certificate of n1 has expired
               fix: Renew it. The node reloads the file by itself
+
+  - name: stale grants, denials, a lasting transition and dropped audit records alert
+    interval: 1m
+    input_series:
+      - {series: 'ouro_auth_grants_current{job="ouro",instance="n1"}', values: "1x10 0x20"}
+      - {series: 'ouro_auth_refusals_total{job="ouro",instance="n1",code="forbidden"}', values: "0+120x30"}
+      - {series: 'ouro_auth_refusals_total{job="ouro",instance="n2",code="rate_limited"}', values: "0+120x30"}
+      - {series: 'ouro_auth_mode{job="ouro",instance="n1",mode="permissive"}', values: "1x1500"}
+      - {series: 'ouro_audit_records_total{job="ouro",instance="n1",log="access",outcome="dropped"}', values: "0x20 7x10"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OuroGrantsNotCurrent}
+      - {eval_time: 9m, alertname: OuroAccessDenials}
+      - {eval_time: 9m, alertname: OuroAuditRecordsDropped}
+      - {eval_time: 12h, alertname: OuroAuthPermissive}
+      - eval_time: 25m
+        alertname: OuroGrantsNotCurrent
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 refuses credentials, because its grants are not current
+              fix: Restore its connection to the metadata leader; see ouro cluster status
+      - eval_time: 25m
+        alertname: OuroAccessDenials
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 keeps denying requests
+              fix: Find the source and the token in the node's audit log
+      - eval_time: 25m
+        alertname: OuroAuditRecordsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1, log: access, outcome: dropped}
+            exp_annotations:
+              summary: n1 has dropped records of its access audit log
+              fix: Check the disk of audit_dir; ouro doctor shows write errors
+      - eval_time: 1470m
+        alertname: OuroAuthPermissive
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1, mode: permissive}
+            exp_annotations:
+              summary: n1 has been serving clients without credentials for a day
+              fix: Set auth to required once ouro auth status shows no new anonymous requests

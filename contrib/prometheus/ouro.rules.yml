@@ -142,3 +142,33 @@ groups:
         annotations:
           summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
           fix: "Run ouro doctor for the reason"
+
+  - name: ouro-access
+    rules:
+      - alert: OuroGrantsNotCurrent
+        expr: ouro_auth_grants_current == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses credentials, because its grants are not current"
+          fix: "Restore its connection to the metadata leader; see ouro cluster status"
+      - alert: OuroAccessDenials
+        expr: sum by (job, instance) (rate(ouro_auth_refusals_total{code=~"unauthenticated|forbidden"}[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps denying requests"
+          fix: "Find the source and the token in the node's audit log"
+      - alert: OuroAuthPermissive
+        expr: ouro_auth_mode{mode="permissive"} == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been serving clients without credentials for a day"
+          fix: "Set auth to required once ouro auth status shows no new anonymous requests"
+      - alert: OuroAuditRecordsDropped
+        expr: increase(ouro_audit_records_total{outcome="dropped"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped records of its {{ $labels.log }} audit log"
+          fix: "Check the disk of audit_dir; ouro doctor shows write errors"

@@ -39,5 +39,9 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
+<<<<<<< HEAD
     'backup_read_test.cpp',
+=======
+    'access_sim_test.cpp',
+>>>>>>> main
   ), [sim_cluster, json]]}

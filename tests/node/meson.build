@@ -39,9 +39,6 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
-<<<<<<< HEAD
-    'backup_read_test.cpp',
-=======
     'access_sim_test.cpp',
->>>>>>> main
+    'backup_read_test.cpp',
   ), [sim_cluster, json]]}

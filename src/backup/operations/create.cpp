@@ -95,20 +95,21 @@ class BackupRun {
     start_time_ = summary_.started = info->time;
     summary_.cluster = info->id;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
-    if (const Status loaded = options_.resume ? load_checkpoint() : Status(); !loaded)
-      return loaded;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
+    if (const Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded)
+      return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
     return {};
   }
 
-  Status load_checkpoint() {
+  Status load_checkpoint(const std::vector<std::string>& finished) {
     Result<Manifest> checkpoint = repository_.read_manifest(checkpoint_name(summary_.cluster));
     if (!checkpoint && !is_damage(checkpoint.error())) return checkpoint.error();
-    if (!checkpoint || checkpoint->summary.key != summary_.key) {
+    if (!checkpoint || checkpoint->summary.key != summary_.key ||
+        std::ranges::count(finished, checkpoint->summary.id) > 0) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
     }

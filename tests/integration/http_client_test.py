@@ -158,7 +158,7 @@ class HttpClientTest(unittest.TestCase):
     def test_dots_in_keys_proxy_variables_and_netrc_change_nothing(self):
         server, proxy = self.server(), self.server()
         (self.root / ".netrc").write_text("default login netrc password secret\n")
-        variables = {name: f"http://{proxy.address}" for name in ("http_proxy", "https_proxy", "all_proxy", "ALL_PROXY")}
+        variables = dict.fromkeys(("http_proxy", "https_proxy", "all_proxy", "ALL_PROXY"), f"http://{proxy.address}")
         self.ouro(0, "del", "odd", "../cities/./porto", "--node", server.address,
                   HOME=str(self.root), no_proxy="", NO_PROXY="", **variables)
         (_, path, headers), = server.requests

@@ -138,8 +138,9 @@ class OnlineBackupTest(BackupTest):
         self.assertFalse(before["empty"])
         self.assertEqual(node.ask("DELETE", "/v1/backup/buckets/b").status, 204)
         self.assertEqual(node.ask("PUT", "/v1/backup/buckets/b", "{}").status, 201)
+        outdated = f"/v1/backup/records/b?generation={before['generation']}"
         for method, body in (("GET", None), ("POST", record)):
-            self.assertEqual(node.ask(method, f"/v1/backup/records/b?generation={before['generation']}", body).status, 410)
+            self.assertEqual(node.ask(method, outdated, body).status, 410)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@
 #include "runtime/inbox.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -101,7 +102,9 @@ class WindowRead {
     window_ = walk.next_window(view_.ring().arc_count());
     // A write moves in this order: a leaving node passes its hints on, and a hint reaches a
     // replica. The replica that returns the values goes last, so that it is the most recent.
-    for (const Round round : {Round::leaving, Round::hints, Round::versions, Round::values}) {
+    static constexpr std::array rounds{Round::leaving, Round::hints, Round::versions,
+                                       Round::values};
+    for (const Round round : rounds) {
       const PageOrder order = order_of(round, walk, output.keys_left);
       const Plan plan = plan_of(round);
       std::optional<Failure> failure = co_await ask(plan, order);

@@ -25,6 +25,7 @@ constexpr std::string_view query_headers = "Idempotency-Key";
 
 constexpr Permission monitors = allow::cluster(Verb::monitor);
 constexpr Permission operators = allow::cluster(Verb::cluster);
+constexpr Permission backup_users = allow::cluster(Verb::backup);
 constexpr Permission access_admins = allow::cluster(Verb::auth);
 
 // What is asked most stands first.
@@ -51,6 +52,16 @@ constexpr std::array table{
     Route{put, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "",
           operator_body_max},
     Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket, "keep"},
+
+    Route{get, "/v1/backup", backup_users, get_backup_info},
+    Route{get, "/v1/backup/buckets", backup_users, get_backup_buckets, "cursor"},
+    Route{get, "/v1/backup/buckets/{bucket}", backup_users, get_backup_bucket, "empty"},
+    Route{put, "/v1/backup/buckets/{bucket}", backup_users, put_bucket, "", operator_body_max},
+    Route{del, "/v1/backup/buckets/{bucket}", backup_users, delete_bucket, "keep"},
+    Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
+          "generation first last limit cursor"},
+    Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
+          "generation repeated", restore_body_max},
 
     Route{get, "/v1/ring", allow::any_grant, get_ring},
     Route{get, "/v1/ring/locate/{bucket}/{key}", allow::bucket_member, get_place},

@@ -7,6 +7,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
 #include "kv/model/batcher.hpp"
 #include "runtime/url.hpp"
@@ -49,6 +50,12 @@ class ItemReader {
       item_.name.key = decoded(name, text);
     } else if (name == "value_base64") {
       item_.value = SharedBytes(decoded(name, text));
+    } else if (name == "content_type_base64") {
+      item_.fields.emplace_back("Content-Type", decoded(name, text));
+    } else if (name == "meta_base64") {
+      item_.fields.emplace_back(raw_meta_field, decoded(name, text));
+      if (!is_well_formed_meta(item_.fields.back().second))
+        fail("\"meta_base64\" is not metadata as a get returns it");
     } else {
       read_other(name, std::move(text));
     }

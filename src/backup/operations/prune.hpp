@@ -19,6 +19,7 @@ struct PruneReport {
   std::vector<std::string> deleted{};  ///< Ids.
   std::vector<std::string> kept{};
   std::size_t chunks_deleted = 0;
+  bool dry_run = false;
 };
 
 /// Needs no key. Deletes manifests before chunks, so that an interruption leaves no damaged backup.

@@ -108,7 +108,7 @@ Status DestinationLock::acquire(LockMode mode) {
           seen.size() > rivals_max)
         return Error{ErrorCode::exists, "the destination is locked by a running command (" +
                                             rival.name + "); try again when it has finished"};
-    environment_.sleep(500ms + std::chrono::milliseconds(environment_.below(1000)));
+    environment_.wait(500ms + std::chrono::milliseconds(environment_.below(1000)));
   }
   return interruption();
 }

@@ -16,7 +16,7 @@ class Environment : public Random {
  public:
   /// Time since some fixed moment. It never goes back, and it counts time in suspension.
   virtual Duration elapsed() = 0;
-  virtual void sleep(Duration time) = 0;
+  virtual void wait(Duration time) = 0;
   /// Whether the user has asked the operation to stop.
   virtual bool interrupted() = 0;
 
@@ -45,7 +45,7 @@ auto with_retries(Environment& environment, const Attempt& attempt) -> decltype(
     if (result || !is_transient(result.error()) || count == attempts_max) return result;
     if (environment.interrupted()) return interruption();
     const auto jitter = environment.below(static_cast<std::uint64_t>(pause.count() / 2));
-    environment.sleep(pause - Duration(jitter));
+    environment.wait(pause - Duration(jitter));
   }
 }
 

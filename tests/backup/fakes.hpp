@@ -18,9 +18,9 @@ namespace ouro::backup {
 struct FakeEnvironment final : Environment {
   std::uint64_t next() override { return random.next(); }
   Duration elapsed() override { return now; }
-  void sleep(Duration time) override {
+  void wait(Duration time) override {
     now += time;
-    if (on_sleep) on_sleep();
+    if (on_wait) on_wait();
   }
   bool interrupted() override { return false; }
   void notify(const std::string& message) override { notices += message + "\n"; }
@@ -41,7 +41,7 @@ struct FakeEnvironment final : Environment {
   SeededRandom random{1};
   Duration now{};
   std::string notices;
-  std::function<void()> on_sleep;
+  std::function<void()> on_wait;
   std::function<Status(const std::string&)> fault = [](const std::string&) { return Status(); };
 };
 

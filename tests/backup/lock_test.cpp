@@ -12,7 +12,7 @@ TEST_CASE("prune and other runs exclude each other while the holder renews its l
     REQUIRE(world.create().has_value());
     DestinationLock holder(world.store, world.environment, 60s);
     REQUIRE(holder.acquire(mode).has_value());
-    world.environment.on_sleep = [&holder] { static_cast<void>(holder.keep()); };
+    world.environment.on_wait = [&holder] { static_cast<void>(holder.keep()); };
     CHECK(world.prune(1).error().code == ErrorCode::exists);
     CHECK(world.create().has_value() == (mode == LockMode::shared));
     CHECK(holder.confirm().has_value());

@@ -287,7 +287,7 @@ class BackupRun {
       if (again == 0) missed_.insert(page->missed.begin(), page->missed.end());
       if (std::ranges::all_of(page->missed, is_known)) return page;
       lock.unlock();
-      environment_.sleep(500ms);
+      environment_.wait(500ms);
     }
   }
 

@@ -50,7 +50,7 @@ Duration ProcessEnvironment::elapsed() {
   return elapsed_;
 }
 
-void ProcessEnvironment::sleep(Duration time) {
+void ProcessEnvironment::wait(Duration time) {
   constexpr Duration step = std::chrono::milliseconds(100);
   for (; time > Duration() && !interrupted_; time -= step)
     std::this_thread::sleep_for(std::min(time, step));

@@ -21,7 +21,7 @@ class ProcessEnvironment final : public backup::Environment {
  public:
   std::uint64_t next() override;
   Duration elapsed() override;
-  void sleep(Duration time) override;
+  void wait(Duration time) override;
   bool interrupted() override { return interrupted_; }
   void notify(const std::string& message) override;
   void progress(const char* phase, std::uint64_t done, std::uint64_t total) override;

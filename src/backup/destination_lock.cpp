@@ -132,7 +132,9 @@ Status DestinationLock::keep() {
   if (began - renewed_.load() < Duration(ttl_) / renewals_per_ttl) return {};
   const std::unique_lock guard(writing_, std::try_to_lock);
   if (!guard.owns_lock() || !held_) return {};  // another thread renews or releases it
+  if (began < retry_at_) return {};
   const bool written = store_.put(name_, lock_content).has_value();
+  if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
   // A write that ends too late may have followed the lock's removal by a rival.
   const Status young = check_age();
   if (young && written) renewed_ = began;

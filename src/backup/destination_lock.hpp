@@ -53,8 +53,9 @@ class DestinationLock {
   ObjectStore& store_;
   Environment& environment_;
   const std::chrono::seconds ttl_;
-  std::mutex writing_;  // of the lock's object; also guards name_
+  std::mutex writing_;  // of the lock's object; also guards the next two
   std::string name_;
+  Duration retry_at_{};  // after a failed renewal
   std::atomic<bool> held_ = false;
   std::atomic<bool> lapsed_ = false;
   std::atomic<Duration> renewed_{};  // when the last successful write began

@@ -71,7 +71,7 @@ class S3BackupTest(BackupTest):
                             "AWS_SESSION_TOKEN": "", "AWS_REGION": "us-east-1"}
         port = cluster.free_ports(1)
         server = subprocess.Popen(
-            ["rclone", "serve", "s3", self.bucket.parent, "--addr", f"127.0.0.1:{port}", "--dir-cache-time", "0s",
+            ["rclone", "serve", "s3", self.bucket.parent, "--addr", f"127.0.0.1:{port}",
              "--auth-key", f"{ACCESS_KEY},{SECRET_KEY}", "--config", self.root / "rclone.conf"],
             stderr=subprocess.DEVNULL)
         self.addCleanup(server.wait)
@@ -107,14 +107,15 @@ class S3BackupTest(BackupTest):
                         AWS_SECRET_ACCESS_KEY="wrong-secret", AWS_PROFILE="")
 
     def test_prune_reads_every_page_and_stays_within_its_prefix(self):
+        # Unreferenced chunks that sort first push the backup's own onto the second page. They are
+        # written before rclone first reads, and caches, the directory.
+        (self.bucket / "prod/chunks/00").mkdir(parents=True)
+        for i in range(1050):
+            (self.bucket / "prod/chunks/00" / ("0000" + hashlib.sha256(b"%d" % i).hexdigest()[4:])).write_text("x")
         for value in ("first", "second"):
             fill(self.node, "b", 10, value)
             for prefix in ("prod", "prod2"):
                 self.backup("create", f"s3://backups/{prefix}", *self.flags)
-        # Unreferenced chunks that sort first push the backup's own onto the second page.
-        (self.bucket / "prod/chunks/00").mkdir(exist_ok=True)
-        for i in range(1050):
-            (self.bucket / "prod/chunks/00" / ("0000" + hashlib.sha256(b"%d" % i).hexdigest()[4:])).write_text("x")
         pruned = self.backup("prune", "s3://backups/prod", "--keep", "1")
         self.assertEqual((len(pruned["deleted"]), pruned["chunks_deleted"]), (1, 1051))
         self.assertTrue(any("continuation-token=" in path for _, path in self.proxy.requests))

@@ -95,6 +95,10 @@ TEST_CASE("a range read includes a write and a bucket that exist only as hints")
   f.stop(owners);
   REQUIRE(f.put("k", "hinted"));
   f.start_without_hints(owners);
+  kv::List of_replicas;
+  of_replicas.bucket = "b";
+  of_replicas.r = 3;
+  REQUIRE(f.run(f.cluster.list(f.any(), of_replicas, 10s))->items.empty());
 
   const auto contents = f.read_all(100);
   REQUIRE(contents.has_value());

@@ -80,7 +80,7 @@ void ProcessEnvironment::draw() {
   using namespace std::chrono_literals;
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
-  if (phase_.empty() || now < next_draw_ || asking_) return;
+  if (done_ == 0 || now < next_draw_ || asking_) return;
   const std::string line = backup_progress_line(
       phase_, done_, total_, std::chrono::duration<double>(now - phase_began_).count());
   drawn_ = is_terminal(STDERR_FILENO);

@@ -100,6 +100,7 @@ Checked<KvFields> read_fields(const HttpHead& head) {
     std::optional<Problem> problem;
     const Checked<bool> kept = keep(fields, name, value);
     if (!kept) return kept.error();
+    if (name == raw_meta_field) fields.meta += value;
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
         same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
       problem = keep_meta(fields, name, value);

@@ -42,7 +42,6 @@ std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
     return std::ranges::count(bucket.segments, range, &Segment::range) > 0;
   };
   if (is_finished(TokenRange())) return {};
-  if (bucket.info.strong) return {TokenRange()};
   std::vector<TokenRange> ranges;
   for (std::uint64_t i = 0; i < segments_per_bucket; ++i)
     if (const TokenRange range{i * width, i * width + width - 1}; !is_finished(range))
@@ -96,20 +95,21 @@ class BackupRun {
     start_time_ = summary_.started = info->time;
     summary_.cluster = info->id;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
-    if (const Status loaded = options_.resume ? load_checkpoint() : Status(); !loaded)
-      return loaded;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
+    if (const Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded)
+      return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
     return {};
   }
 
-  Status load_checkpoint() {
+  Status load_checkpoint(const std::vector<std::string>& finished) {
     Result<Manifest> checkpoint = repository_.read_manifest(checkpoint_name(summary_.cluster));
     if (!checkpoint && !is_damage(checkpoint.error())) return checkpoint.error();
-    if (!checkpoint || checkpoint->summary.key != summary_.key) {
+    if (!checkpoint || checkpoint->summary.key != summary_.key ||
+        std::ranges::count(finished, checkpoint->summary.id) > 0) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
     }
@@ -132,7 +132,7 @@ class BackupRun {
     return std::vector<std::string>(names.begin(), names.end());
   }
 
-  /// Reads every bucket, and again those that were truncated or lost their cut meanwhile.
+  /// Reads every bucket, and again those that were truncated meanwhile.
   Status read_buckets() {
     Result<std::vector<std::string>> listed = list_buckets();
     if (!listed) return listed.error();
@@ -143,7 +143,7 @@ class BackupRun {
     for (int attempt = 1; !names.empty(); ++attempt) {
       if (attempt > bucket_attempts_max)
         return about_bucket(names.front(),
-                            {ErrorCode::busy, "it changed or lost its cut in every attempt"});
+                            {ErrorCode::busy, "it was dropped or truncated in every attempt"});
       tasks_.clear();
       Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
         return note_outcome(names[i], plan_bucket(names[i]));
@@ -177,8 +177,8 @@ class BackupRun {
     BucketBackup bucket{state->info};
     if (const Status kept = keep_finished(bucket); !kept) return kept;
     update([&] { buckets_[name] = bucket; });
-    std::uint64_t estimate = state->size_estimate;
-    if (!bucket.info.strong && !ranges_left(bucket).empty()) {
+    std::uint64_t estimate = 0;
+    if (!ranges_left(bucket).empty()) {
       const Result<RecordPage> sample = read_sample(bucket.info);
       if (!sample) return sample.error();
       if (sample->cursor.empty()) return store_small_bucket(bucket.info, sample->records);
@@ -343,12 +343,8 @@ class BackupRun {
     const Result<std::string> access =
         with_retries(environment_, [&] { return cluster_.export_access(); });
     if (!access) return access.error();
-    // The era is read last, so that no cut has a higher one.
-    const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
-    if (!info) return info.error();
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
-    manifest.era = info->era;
     Status status = repository_.lock().confirm();
     if (!status) return status;
     const std::string name = manifest_name(summary_.id);

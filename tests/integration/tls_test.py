@@ -229,6 +229,44 @@ class Membership(SecureNodesTest):
         successor.start(*joining)
         self.assertEqual(self.members(first), ["n1", "n2"])
 
+    def test_the_ca_is_replaced_without_restarts_and_a_node_then_leaves_in_order(self):
+        first, second, new = self.process("n1"), self.process("n2"), self.root / "new"
+        directories = [self.issue("n1"), self.issue("n2")]
+        first.arguments[-1] = "2"  # loops
+        first.start("--security-dir", str(directories[0]))
+        second.start("--security-dir", str(directories[1]), "--join", first.peer)
+        self.ouro("security", "init", "--dir", new)
+        old_ca, new_ca = (self.security / "ca.crt").read_text(), (new / "ca.crt").read_text()
+        (self.security / "ca.crt").write_text(old_ca + new_ca)
+        for directory in directories:
+            (directory / "ca.crt").write_text(old_ca + new_ca)
+        for directory in directories:
+            issued = self.issue(directory.name, new)
+            for name in ("node.key", "node.crt"):
+                shutil.copy(issued / name, directory)
+            (directory / "ca.crt").write_text(new_ca)
+        keys = [fingerprint(directory / "node.crt").encode() for directory in directories]
+        first.node = self.client(first, new / "ca.crt")
+
+        def recorded():
+            try:
+                return all(key in first.node.ask("GET", "/v1/cluster").body for key in keys)
+            except ssl.SSLCertVerificationError:
+                return False
+
+        def commit():
+            plan = json.loads(self.ouro("cluster", "plan", "--json", *self.flags(first)))
+            self.ouro("cluster", "commit", "--yes", "--plan", plan["hash"], *self.flags(first))
+            wait_until(lambda: first.node.ask("GET", "/v1/cluster").json()["change"] is None, 120, "the change ends")
+
+        wait_until(recorded, 30, "both nodes use the new CA")
+        first.node.put("moved", b"value")
+        commit()  # transfers open new connections
+        self.ouro("cluster", "leave", "n2", *self.flags(first))
+        commit()
+        self.assertEqual(second.process.wait(60), 0, second.text())
+        self.assertEqual(first.node.get("moved").body, b"value")
+
     def test_a_node_of_another_ca_cannot_join(self):
         first, other = self.process("n1"), self.root / "other"
         first.start("--security-dir", str(self.issue("n1")))

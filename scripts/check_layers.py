@@ -89,7 +89,7 @@ FOLDERS = {
         "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
-    "src/api": in_order("http", "data", "admin", "monitoring", "backup"),
+    "src/api": in_order("http", "data", "admin", "monitoring", "backup", "access"),
     "src/cluster": in_order("swim", "state", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.

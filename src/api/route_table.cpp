@@ -1,5 +1,5 @@
-#include "api/admin/access_request_json.hpp"
-#include "api/admin/access_routes.hpp"
+#include "api/access/access_request_json.hpp"
+#include "api/access/access_routes.hpp"
 #include "api/admin/cluster_request_json.hpp"
 #include "api/data/batch_json.hpp"
 #include "api/http/routes.hpp"

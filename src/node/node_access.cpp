@@ -1,6 +1,6 @@
 #include "node/node_access.hpp"
 
-#include "api/admin/access_json.hpp"
+#include "api/access/access_json.hpp"
 #include "api/http/audit_record.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "node/control.hpp"

@@ -1,7 +1,7 @@
 // Access control in the handler: the route-by-role matrix, and what is checked besides the route.
-#include "api/admin/access_json.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/route.hpp"
+#include "api/monitoring/documents/redaction_json.hpp"
 #include "security/token.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
@@ -293,6 +293,12 @@ TEST_CASE("the audit log has changes, denials and audited buckets, without keys 
   node.control.configure(node.settings);
   node.get("reader", "/v1/kv/b/t1/planted");
   CHECK(has(node.audit(), R"("key":"t1/planted")"));
+}
+
+TEST_CASE("the open dashboard page reveals no member's address") {
+  Secured node;
+  for (const auto& [name, value] : node.send("", HttpMethod::get, "/ui/").fields)
+    CHECK_FALSE(has(value, "10.0.0.1"));
 }
 
 TEST_CASE("diagnostics name only the keys that the caller may see") {

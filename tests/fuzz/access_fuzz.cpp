@@ -1,6 +1,6 @@
 // Tokens, the bodies of /v1/auth, and the command that they become. Whatever the log accepts must
 // survive its encoding, or every node would stop at that entry.
-#include "api/admin/access_request_json.hpp"
+#include "api/access/access_request_json.hpp"
 #include "base/check.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/access_rules.hpp"

@@ -142,26 +142,22 @@ class Roles(Users, ClusterTest):
                 self.assertNotIn(b"planted5e1", operator.ask("GET", path).body, path)
 
     def test_a_cursor_names_no_key_of_another_tenant(self):
-        client = self.as_user(self.add_tenant("paged", bucket="mixed")["token"])
-
-        def batch(op, keys):
-            ops = [{"op": op, "bucket": "mixed", "key": key, **({"value": "v"} if op == "put" else {})} for key in keys]
-            return self.expect(200, send(self.admin, "POST", "/v1/batch", {"ops": ops}))
-        own = [f"paged/{number}" for number in range(40)]
-        batch("put", [f"foreign/{number}" for number in range(900)] + own)
-        # An expired value fills a replica's page without being listed, so the scan stops at another row.
-        expiring = [{"op": "put", "bucket": "mixed", "key": key, "value": "v", "ttl": 1} for key in own[5:]]
-        self.expect(200, send(self.admin, "POST", "/v1/batch", {"ops": expiring}))
-        wait_until(lambda: client.get(own[-1], bucket="mixed").status == 404, 30, "the values expire")
-        listed, cursor = [], ""
-        while True:
-            page = self.expect(200, client.ask("GET", f"/v1/kv/mixed?prefix=paged/&order=token&limit=1{cursor}")).json()
-            listed += [item["key"] for item in page["items"]]
-            if not page["more"]:
-                break
-            self.assertNotIn(b"foreign", base64.urlsafe_b64decode(page["cursor"] + "=="))
-            cursor = "&cursor=" + page["cursor"]
-        self.assertEqual(sorted(listed), own[:5])
+        # In one partition, so the first page of 1000 keys stops at the other tenant's key.
+        self.expect(201, send(self.admin, "PUT", "/v1/buckets/mixed", {"watch": True, "placement": "/"}))
+        token = self.add_user("paged", [{"bucket": "mixed", "prefix": "p/mine", "verbs": ["watch"]}])
+        client, own = self.as_user(token["token"]), {f"p/mine{number}" for number in range(1000)}
+        self.expect(201, self.admin.put("p/other", b"v", bucket="mixed", query="?w=3"))
+        ops = [{"op": "put", "bucket": "mixed", "key": key, "value": "v"} for key in own]
+        while ops:
+            results = self.expect(200, send(self.admin, "POST", "/v1/batch", {"ops": ops})).json()["results"]
+            ops = [op for op, result in zip(ops, results) if result["status"] >= 500]
+        seen, cursor = set(), "0"
+        for _ in range(5):
+            page = client.ask("GET", f"/v1/watch/mixed?prefix=p/mine&feed=longpoll&timeout=300&since={cursor}").json()
+            seen.update(event["key"] for event in page["events"])
+            cursor = page["cursor"]
+            self.assertNotIn(b"p/other", base64.urlsafe_b64decode(cursor + "=="))
+        self.assertEqual(seen, own)
 
     def test_a_user_sees_only_its_buckets_and_is_rate_limited(self):
         self.expect(201, send(self.admin, "PUT", "/v1/buckets/private", {}))

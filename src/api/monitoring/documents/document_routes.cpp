@@ -1,8 +1,8 @@
 // GET /v1/hints, /v1/history and the like: what all nodes say of themselves.
-#include "api/admin/access_json.hpp"
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
+#include "api/monitoring/documents/redaction_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/admin/access_request_json.hpp"
+#include "api/access/access_request_json.hpp"
 
 #include "api/http/json_reader.hpp"
 #include "base/base64.hpp"

@@ -1,7 +1,7 @@
-#include "api/admin/access_routes.hpp"
+#include "api/access/access_routes.hpp"
 
-#include "api/admin/access_json.hpp"
-#include "api/admin/access_request_json.hpp"
+#include "api/access/access_json.hpp"
+#include "api/access/access_request_json.hpp"
 #include "api/admin/cluster_problem.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/authorize.hpp"

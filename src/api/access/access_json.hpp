@@ -52,8 +52,4 @@ std::string access_status_json(const security::AccessControl& control, Epoch rev
 /// The revision in such an entry; nothing if the node did not respond.
 std::optional<Epoch> revision_in(const NodeDocument& document);
 
-/// Removes from a node's document "slow", "hot-keys" or "anti-entropy" the names of the keys that
-/// the caller may neither list nor read. Leaves other documents as they are.
-void hide_key_names(std::string_view name, NodeDocument& document, const Caller& caller);
-
 }  // namespace ouro::api

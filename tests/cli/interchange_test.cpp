@@ -143,6 +143,13 @@ TEST_CASE("each unknown field is reported once") {
   CHECK(parse(line + line).warnings == "line 1: ignoring unknown field \"TTL\"\n");
 }
 
+TEST_CASE("rows that may not be data are stored with a warning") {
+  const Parsed parsed = parse("key,value\na,1\nb,\nTotal,1\n");
+  CHECK(parsed.pairs == "a=1;b=;Total=1;");
+  check_contains(parsed.warnings, "line 3: a row has no value");
+  check_contains(parsed.warnings, "line 4: the row looks like a totals row");
+}
+
 TEST_CASE("options name the key, the value and the encoding") {
   ImportOptions options = into("b");
   options.key_field = "id";

@@ -222,6 +222,10 @@ class Tools(cluster.ClusterTest):
         self.ouro("import", "-", "--bucket", "twice", stdin=b"key,value\na,1\nb,2\na,3\n")
         self.assertEqual(self.ouro("scan", "twice", "--values").stdout, b"a\t3\nb\t2\n")
 
+    def test_invalid_json_in_a_request_is_located(self):
+        problem = self.assert_problem(self.node.ask("PUT", "/v1/buckets/t", '{"n":3,}'), 400, "bad_body")
+        self.assertIn("syntax error at byte 8", problem["detail"])
+
     def test_put_reads_files_that_report_no_size(self):
         self.ouro("put", "files", "version", "@/proc/version")
         self.assertEqual(self.node.get("version", "files").body, pathlib.Path("/proc/version").read_bytes())

@@ -49,8 +49,9 @@ Result<ImportOptions> import_options(const ImportArguments& arguments) {
 /// Returns the error that ended the input, if one did.
 std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
   Progress progress("importing keys", 0);
-  for (;;) {
+  for (bool first = true;; first = false) {
     Result<std::optional<ImportRecord>> record = reader.next();
+    if (first && record && !*record) say("warning: the file has no records");
     if (!record || !*record) {
       importer.flush();
       return record ? std::nullopt : std::optional(record.error());
@@ -74,8 +75,8 @@ int run_import(const ImportArguments& arguments) {
   }
   Importer importer(*client, arguments.reach, arguments.dry_run);
   const std::optional<Error> error = import_records(**reader, importer);
-  if (error) say_error(escaped(error->message), "the rest of the file was not read");
   say(importer.summary());
+  if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");
   return error && importer.exit_code() == done ? failed : importer.exit_code();
 }
 

@@ -179,7 +179,11 @@ class CsvRecordReader final : public RecordReader {
     const std::string& value = record.values.front().bytes;
     if (api::trimmed(record.key) != record.key)
       builder_.warn_once(record.line, "a key starts or ends with a space, which is kept");
-    if (value.empty())
+    const std::string name = column_name(record.key);
+    if (name == "total" || name == "totals" || name == "grand_total" || name == "sum")
+      builder_.warn_once(record.line, "the row looks like a totals row, but is stored as key " +
+                                          quoted_excerpt(record.key));
+    else if (value.empty())
       builder_.warn_once(record.line, "a row has no value; its key is stored with an empty one");
     else if (api::trimmed(value) != value)
       builder_.warn_once(record.line, "a value starts or ends with a space, which is kept");

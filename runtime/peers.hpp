@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace ouro {
@@ -40,10 +39,7 @@ class PeerHandler {
   virtual Task<Message> answer(NodeId from, Message request, Instant deadline) = 0;
 
   /// Receives the requests of strangers that used TLS, with the fingerprint of their key.
-  virtual Task<Message> answer_stranger(const std::string& /*key*/, Message request,
-                                        Instant deadline) {
-    return answer(NodeId{0}, std::move(request), deadline);
-  }
+  virtual Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline);
 
   /// Somebody called himself a node of another cluster, or one of this that is no member, and was
   /// not let in. Only a control loop's handler is told.

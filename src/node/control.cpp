@@ -231,6 +231,10 @@ Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
   return metadata_.answer(from, std::move(request), deadline);
 }
 
+Task<Message> Control::answer_stranger(const std::string& key, Message request, Instant deadline) {
+  return answer(NodeId{}, keys_.with_key(std::move(request), key), deadline);
+}
+
 Message Control::answer_probe(const Message& request) {
   const Result<NodeDescription> sender = decode_probe(request);
   if (!sender) return cluster::refused_message();

@@ -73,10 +73,7 @@ class Control final : private PeerHandler {
   };
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
-  Task<Message> answer_stranger(const std::string& key, Message request,
-                                Instant deadline) override {
-    return answer(NodeId{}, keys_.with_key(std::move(request), key), deadline);
-  }
+  Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline) override;
   void turned_away(const PeerIdentity& caller) override;
   Message answer_probe(const Message& request);
   Task<Message> answer_part(Message request, Instant deadline);

@@ -17,4 +17,5 @@ suites += {'cli': [
     'settings_test.cpp',
     'span_export_test.cpp',
     'traces_test.cpp',
+    'secret_command_test.cpp',
   ), [cli, json]]}

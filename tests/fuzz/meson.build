@@ -1,6 +1,7 @@
 # One libFuzzer target per input that strangers write, or a failing disk.
 fuzz_targets = {
   'engine_block': [engine],
+  'engine_encryption': [engine, sim],
   'engine_log': [engine, sim],
   'engine_manifest': [engine, sim],
   'engine_table': [engine, sim],

@@ -17,6 +17,7 @@
 // Each is the LLVMFuzzerTestOneInput of its file, renamed by the build.
 extern "C" {
 int fuzz_engine_block(const std::uint8_t* data, std::size_t size);
+int fuzz_engine_encryption(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_manifest(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_table(const std::uint8_t* data, std::size_t size);
@@ -80,6 +81,7 @@ void play(Target target, const std::vector<std::string>& inputs, int copies) {
 TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   const auto corpus = engine::fuzz::engine_corpus();
   play(fuzz_engine_block, corpus.at("engine_block"), 3'000);
+  play(fuzz_engine_encryption, corpus.at("engine_encryption"), 2'000);
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);

@@ -1,5 +1,5 @@
 # The steps of a user on real processes; each file starts clusters of its own on free ports.
-foreach name : ['backup', 'buckets', 'command', 'config', 'contract', 'crash', 'engine', 'founding', 'hostile', 'many', 'metrics', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
+foreach name : ['backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'many', 'metrics', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
     'storage', 'store', 'told', 'topology', 'trace', 'watch']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],

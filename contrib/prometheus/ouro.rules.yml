@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found corrupt data on its disk"
           fix: "Stop the node and run ouro engine verify. Replace the disk if it is failing"
+      - alert: OuroMasterKeysInvalid
+        expr: ouro_encryption_key_error > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its master keys and may not restart"
+          fix: "See ouro encryption status, correct the key file or command, and run ouro config reload"
       - alert: OuroStorageRefusesWrites
         expr: ouro_storage_pressure_ratio >= 1
         for: 1m
@@ -117,3 +124,28 @@ groups:
         annotations:
           summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           fix: "Check the disk's latency and utilization"
+
+  - name: ouro-tls
+    rules:
+      - alert: OuroCertificateExpiring
+        expr: |
+          ouro_tls_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (ouro_tls_certificate_expiry_timestamp_seconds - ouro_tls_certificate_start_timestamp_seconds) / 4,
+            30 * 86400) >= 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateExpired
+        expr: ouro_tls_certificate_expiry_timestamp_seconds < time()
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has expired"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateReloadFailing
+        expr: ouro_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
+          fix: "Run ouro doctor for the reason"

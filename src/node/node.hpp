@@ -18,6 +18,7 @@
 #include "runtime/resources.hpp"
 #include "runtime/trace.hpp"
 #include "runtime/world.hpp"
+#include "security/settings.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -27,11 +28,6 @@
 #include <optional>
 #include <string>
 #include <vector>
-
-namespace ouro::strong {
-class Admin;
-class Service;
-}  // namespace ouro::strong
 
 namespace ouro {
 class Keyring;
@@ -77,6 +73,7 @@ struct NodeConfig {
   std::string host;
   std::uint16_t http_port = 0;
   std::uint16_t peer_port = 0;
+  bool https = false;  ///< The HTTP port serves TLS.
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
@@ -96,6 +93,8 @@ struct NodeConfig {
   /// Answers about data that take longer go to the log; 0: none does for that.
   Duration slow_request = std::chrono::seconds(1);
   SpanSink* spans = nullptr;  ///< Where traces go; null: nowhere. Outlives the node.
+
+  security::AccessSettings access{};
 
   /// What GET /v1/config tells of this node: a JSON object.
   std::string settings = "{}";

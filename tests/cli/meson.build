@@ -17,5 +17,6 @@ suites += {'cli': [
     'settings_test.cpp',
     'span_export_test.cpp',
     'traces_test.cpp',
+    'tls_settings_test.cpp',
     'secret_command_test.cpp',
   ), [cli, json]]}

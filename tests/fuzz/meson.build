@@ -9,6 +9,7 @@ fuzz_targets = {
   'http_codec': [net],
   'import': [import_formats, json],
   'liveness': [cluster],
+  'tls': [net],
 }
 
 # The short form, in every build: all targets in one test.

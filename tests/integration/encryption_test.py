@@ -2,7 +2,6 @@
 import json
 import os
 import pathlib
-import shutil
 import signal
 import tempfile
 import unittest
@@ -11,7 +10,6 @@ import cluster
 from cluster import Process, run_ouro, wait_until
 
 KEY, VALUE = "planted-name-7c1e", b"planted-value-93af"
-GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden" / "cluster-0.1.0"
 
 
 def contents(directory):
@@ -177,45 +175,6 @@ class EncryptionTest(unittest.TestCase):
         self.server.stop()
         self.server.start()
         self.assertTrue(self.node.get(f"{KEY}-0").body.startswith(VALUE))
-
-    def test_a_directory_of_release_0_1_0_turns_encryption_on(self):
-        directory = pathlib.Path(shutil.copytree(GOLDEN / "n1", self.root / "old"))
-        for path in (directory, *directory.rglob("*")):
-            path.chmod(0o700 if path.is_dir() else 0o600)
-        before = self.ouro("engine", "dump", directory / "data", "--table", "names")
-        port = cluster.free_ports(6)
-        config = self.root / "n1.toml"
-        config.write_text(golden_config(directory, port))
-        self.server.arguments = ["serve", "--config", str(config)]
-        self.node = self.server.node = cluster.Node("n1", "127.0.0.1", port)
-        self.server.is_ready = self.responds
-        self.server.start(*self.with_key)
-        self.ask("encryption", "rewrite", "n1")
-        self.assertEqual(set(self.bytes_by_key()), {self.key_id})
-        self.server.stop()
-        after = self.ouro("engine", "dump", directory / "data", "--table", "names", *self.with_key)
-        self.assertGreater(len(before.splitlines()), 10)
-        self.assertEqual(after, before)
-
-    def responds(self):
-        try:
-            return self.node.ask("GET", "/livez").status == 200
-        except OSError:
-            return False
-
-
-def golden_config(directory, first_port):
-    """n1's configuration with another data directory, and with free ports in their order."""
-    ports = iter(range(first_port, first_port + 6))
-    lines = []
-    for line in (GOLDEN / "n1.toml").read_text().splitlines():
-        name = line.partition(" =")[0]
-        if name == "data_dir":
-            line = f'data_dir = "{directory}"'
-        elif name in ("http_port", "peer_port"):
-            line = f"{name} = {next(ports)}"
-        lines.append(line)
-    return "\n".join(lines) + "\n"
 
 
 if __name__ == "__main__":

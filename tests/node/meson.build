@@ -40,5 +40,6 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
+    'access_sim_test.cpp',
     'encryption_test.cpp',
   ), [sim_cluster, json]]}

@@ -45,6 +45,9 @@ Json sibling(const kv::FoundValue& value) {
   if (value.expires != 0) entry["expires"] = rfc3339(value.expires);
   for (const MetaItem& item : read_meta(value.meta))
     if (item.is_users()) entry["meta"][std::string(item.name)] = item.value;
+  if (!fits_json_object(value.meta))
+    entry["meta_base64"] = encode_base64(value.meta, Base64::standard);
+  if (!is_utf8(value.content_type)) put_bytes(entry, "content_type", value.content_type);
   put_bytes(entry, "value", value.value.view());
   return entry;
 }

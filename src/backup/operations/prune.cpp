@@ -85,6 +85,7 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   Result<std::vector<std::string>> names = spare_checkpoints(repository, *catalog, unused);
   if (!names) return names.error();
   report.chunks_deleted = unused.size();
+  report.dry_run = options.dry_run;
   if (options.dry_run) return report;
 
   std::ranges::transform(report.deleted, std::back_inserter(*names), manifest_name);

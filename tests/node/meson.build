@@ -41,5 +41,6 @@ suites += {'node': [
     'restore_sim_test.cpp',
     'restore_test.cpp',
     'access_sim_test.cpp',
+    'backup_read_test.cpp',
     'encryption_test.cpp',
   ), [sim_cluster, json]]}

@@ -26,7 +26,7 @@ constexpr std::uint32_t chunk = EncryptedTestDbs::chunk_bytes;
 
 struct Vault {
   explicit Vault(std::string_view keys = "a") : files(disk, test_keyring(keys), random, chunk) {
-    REQUIRE(disk.create_directory("db"));
+    REQUIRE((disk.create_directory("db") && disk.sync_directory(".")));
   }
 
   std::string noise(std::size_t size) {

@@ -49,7 +49,8 @@ void write_encryption(Exposition& out, const EncryptionStatus& status) {
             "Size of the files under each master key, or `plain`, on a node that has keys.");
   if (status.keys.size() < 2) return;
   for (const KeyUsage& key : status.keys)
-    out.sample(static_cast<double>(key.bytes), {{"key", key.id}, {"active", key.active ? "true" : "false"}});
+    out.sample(static_cast<double>(key.bytes),
+               {{"key", key.id}, {"active", key.active ? "true" : "false"}});
 }
 
 }  // namespace

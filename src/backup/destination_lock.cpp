@@ -108,7 +108,7 @@ Status DestinationLock::acquire(LockMode mode) {
           seen.size() > rivals_max)
         return Error{ErrorCode::exists, "the destination is locked by a running command (" +
                                             rival.name + "); try again when it has finished"};
-    environment_.sleep(500ms + std::chrono::milliseconds(environment_.below(1000)));
+    environment_.wait(500ms + std::chrono::milliseconds(environment_.below(1000)));
   }
   return interruption();
 }
@@ -132,7 +132,9 @@ Status DestinationLock::keep() {
   if (began - renewed_.load() < Duration(ttl_) / renewals_per_ttl) return {};
   const std::unique_lock guard(writing_, std::try_to_lock);
   if (!guard.owns_lock() || !held_) return {};  // another thread renews or releases it
+  if (began < retry_at_) return {};
   const bool written = store_.put(name_, lock_content).has_value();
+  if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
   // A write that ends too late may have followed the lock's removal by a rival.
   const Status young = check_age();
   if (young && written) renewed_ = began;

@@ -2,6 +2,7 @@
 fuzz_targets = {
   'access': [api],
   'engine_block': [engine],
+  'engine_encryption': [engine, sim],
   'engine_log': [engine, sim],
   'engine_manifest': [engine, sim],
   'engine_table': [engine, sim],

@@ -212,7 +212,11 @@ TEST_CASE("no bytes behind a good checksum bring the decoder down") {
 }
 
 TEST_CASE("a command that older nodes could not read waits for the cluster's feature level") {
-  for (const CommandBody& body : every_command()) CHECK(check_level(command(body), 1).has_value());
+  constexpr std::size_t released_kinds = 24;
+  for (const CommandBody& body : every_command()) {
+    CHECK(check_level(command(body), 1).has_value() == (body.index() < released_kinds));
+    CHECK(check_level(command(body), 2).has_value());
+  }
   const Status refused = check_level(command(SealBoots{}), 0);
   REQUIRE(refused.has_error());
   CHECK(refused.error().code == ErrorCode::unsupported);

@@ -87,6 +87,20 @@ tests:
               fix: Free disk space, add a node, or lower this node's share with ouro cluster weight
       - {eval_time: 4h, alertname: OuroDiskLow}
 
+  - name: master keys that stay invalid alert
+    interval: 1m
+    input_series:
+      - {series: 'ouro_encryption_key_error{job="ouro",instance="n1"}', values: "0 1x10"}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OuroMasterKeysInvalid}
+      - eval_time: 8m
+        alertname: OuroMasterKeysInvalid
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 cannot reload its master keys and may not restart
+              fix: See ouro encryption status, correct the key file or command, and run ouro config reload
+
   - name: a rolling upgrade alerts only if it stalls
     interval: 4m
     input_series:

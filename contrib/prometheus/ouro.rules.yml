@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found corrupt data on its disk"
           fix: "Stop the node and run ouro engine verify. Replace the disk if it is failing"
+      - alert: OuroMasterKeysInvalid
+        expr: ouro_encryption_key_error > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its master keys and may not restart"
+          fix: "See ouro encryption status, correct the key file or command, and run ouro config reload"
       - alert: OuroStorageRefusesWrites
         expr: ouro_storage_pressure_ratio >= 1
         for: 1m

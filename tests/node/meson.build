@@ -3,6 +3,7 @@ sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
+    'sim_encryption.cpp',
     dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
   dependencies: [node, sim])
 
@@ -41,4 +42,5 @@ suites += {'node': [
     'restore_test.cpp',
     'access_sim_test.cpp',
     'backup_read_test.cpp',
+    'encryption_test.cpp',
   ), [sim_cluster, json]]}

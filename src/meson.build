@@ -52,7 +52,9 @@ cluster = declare_dependency(
 
 subdir('kv')
 subdir('strong')
+subdir('security')
 subdir('api')
 subdir('client')
+subdir('backup')
 subdir('node')
 subdir('cli')

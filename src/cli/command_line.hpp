@@ -119,6 +119,7 @@ struct RecoverCommand {
   std::string follow;  ///< As typed; see cli/commands/recover_command.hpp.
   bool accept_log_loss = false;
   bool from_backup = false;
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool yes = false;
   bool json = false;
 };
@@ -130,7 +131,8 @@ struct EngineCommand {
   std::string table;  ///< Empty: all.
   std::string from;   ///< As typed: text with escapes, or 0x and digits.
   std::optional<std::uint64_t> limit;
-  std::vector<std::string> tables;  ///< NAME or NAME:token, in the order of their creation.
+  std::vector<std::string> tables;    ///< NAME or NAME:token, in the order of their creation.
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool keys_only = false;
   bool dry_run = false;
   bool salvage = false;
@@ -157,7 +159,7 @@ using Command =
     std::variant<Usage, ServeCommand, DemoCommand, DemoControlCommand, KeyCommand, RingCommand,
                  ClusterCommand, RecoverCommand, EngineCommand, VersionCommand, OtherCommand>;
 
-constexpr std::string_view default_node = "http://127.0.0.1:7070";
+constexpr std::string_view default_node_url = "http://127.0.0.1:7070";
 
 /// Whom commands ask that do not say it: OURO_NODE, or the usual port here. (Not by CLI11's own
 /// means: those let the variable win over --node where commands share a value.)

@@ -2,10 +2,12 @@
 
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
+#include "cli/access_config.hpp"
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
@@ -66,6 +68,7 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
   return made;
@@ -140,8 +143,11 @@ class Run {
     Reload outcome;
     if (read) {
       outcome = take_over(config_, *read);
+      config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
+      const Status keys = co_await node_.reload_keys();
+      if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
       spdlog::warn("msg=\"the configuration stays as it is\" why=\"{}\"", outcome.error);
@@ -355,6 +361,11 @@ Status serve(const ServeCommand& command, const Config& config) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };
   told.resources = [&budget] { return budget.resources(); };
+  if (const MasterKeySource keys{config.encryption_key_file, config.encryption_key_command};
+      keys.is_set()) {
+    disable_core_dumps();
+    told.load_master_keys = [keys] { return load_master_keys(keys); };
+  }
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
   if (!node) return node.error();
@@ -387,6 +398,7 @@ Result<Config> read_config(const ServeCommand& command) {
   }
   Result<Config> config = settle_config(command, text, from_environment);
   if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
   return config;
 }
 

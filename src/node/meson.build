@@ -28,5 +28,8 @@ node = declare_dependency(
     'bootstrap/identity_rules.cpp',
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
+    'upkeep/encryption_manager.cpp',
+    'upkeep/key_rotation.cpp',
+    'node_access.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

@@ -101,6 +101,7 @@ api = declare_dependency(
     'http/caller.cpp',
     'http/supervision.cpp',
     'monitoring/metrics/access_metrics.cpp',
+    'monitoring/metrics/shard_metrics.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),

@@ -319,6 +319,7 @@ void Control::state_changed() {
   look_at_own_fate();
   steward_.wake();
   if (mover_) mover_->wake();
+  if (listener_) listener_();
 }
 
 // Every loop talks to all members, and for a moment to those that are none any more, so that they

@@ -48,6 +48,8 @@ class Control final : private PeerHandler {
   Task<Status> begin(const bool& closing);
   /// Once the data loops can answer: fetches and drops arcs, and registers this run.
   void serve(kv::TransferHomes& homes);
+  /// `listener` is called after every change of the metadata from now on.
+  void on_change(std::function<void()> listener) { listener_ = std::move(listener); }
   /// This run may coordinate writes, and is connected to the others: to all, or to most once
   /// `patience` is over, for some may be down.
   bool is_settled(Instant patience) const;
@@ -99,6 +101,7 @@ class Control final : private PeerHandler {
 
   Parts parts_;
   std::function<void(Error)> failed_;
+  std::function<void()> listener_;
   cluster::ReplicatedMetadata metadata_;
   cluster::Liveness liveness_;
   cluster::Sightings sightings_;

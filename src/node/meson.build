@@ -31,5 +31,10 @@ node = declare_dependency(
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',
     'node_access.cpp',
+    'strong/disk_trust.cpp',
+    'strong/shard_faults.cpp',
+    'strong/strong_database.cpp',
+    'strong/strong_loops.cpp',
+    'strong/strong_supervisor.cpp',
     dependencies: [api, kv, cluster, json, spdlog]),
   dependencies: [api, kv, cluster])

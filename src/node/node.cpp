@@ -25,6 +25,7 @@
 #include "node/self_check.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
@@ -70,6 +71,7 @@ class Node::Impl {
     storage_.list_lane.reset();
     storage_.upkeep_lane.reset();
     storage_.key_lane.reset();
+    if (strong_) strong_->shut();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -100,6 +102,7 @@ class Node::Impl {
   const cluster::Metadata& metadata() const { return control_->metadata(); }
   cluster::Administration& administration() { return *administration_; }
   kv::RepairDesk& repair() { return *repair_; }
+  StrongSupervisor& strong() { return *strong_; }
   Shard& shard(std::size_t loop) { return *shards_.at(loop); }
   /// Probes and scrapers keep coming: only who uses data counts.
   void note_client(std::size_t loop, const HttpHead& head) {
@@ -183,6 +186,7 @@ class Node::Impl {
     co_await std::move(observing);
     begin_scrub();
     supervisor_.start_upkeep();
+    if (const Status started = strong_->start(); !started) co_return started;
     co_return co_await access_->start();
   }
 
@@ -240,6 +244,12 @@ class Node::Impl {
     access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
                                       identity_->node},
                     config_);
+    strong_.emplace(StrongSupervisor::Parts{world_, storage_, config_, control_->metadata(),
+                                            *administration_, identity_->node,
+                                            [this](engine::Db& db) {
+                                              scrub_->add({"strong", db});
+                                            }});
+    control_->on_change([this] { strong_->wake(); });
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -265,7 +275,8 @@ class Node::Impl {
                              config_.query_plus_literal,
                              &value_throttle_,
                              memory_.responses_per_loop,
-                             &access_->control()};
+                             &access_->control(),
+                             &strong_->loops()};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -357,6 +368,7 @@ class Node::Impl {
       all.pulses.push_back(&shard->pulse);
     }
     all.access = &access_->control();
+    all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
@@ -368,6 +380,7 @@ class Node::Impl {
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;
+    signs.shard_faults = strong_->faults();
     signs.registered = control_->fence().may_mint();
     signs.epoch = control_->metadata().view()->epoch();
     const std::shared_ptr<const cluster::LivenessView> liveness = control_->liveness().view();
@@ -409,6 +422,7 @@ class Node::Impl {
   Task<void> retire_here() {
     readiness_.retire();
     supervisor_.retire();
+    if (strong_) co_await strong_->retire();
     if (control_) co_await control_->hand_over();
   }
 
@@ -425,6 +439,7 @@ class Node::Impl {
     }
     if (control_) co_await control_->close();
     if (access_) co_await access_->close();
+    if (strong_) co_await strong_->close();
     for (const auto& shard : shards_) {
       Task<void> closed = on_executor(shard->loop.executor(), shard->close());
       co_await std::move(closed);
@@ -449,6 +464,7 @@ class Node::Impl {
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;
   std::optional<NodeAccess> access_;
+  std::optional<StrongSupervisor> strong_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop
@@ -501,5 +517,8 @@ kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
 kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
 kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }
 kv::Watcher& Node::watcher(std::size_t loop) { return impl_->shard(loop).many->watcher(); }
+strong::Service& Node::strong(std::size_t loop) { return impl_->strong().loops().service(loop); }
+strong::Admin& Node::strong_admin(std::size_t loop) { return impl_->strong().loops().admin(loop); }
+strong::Report Node::shard_report() const { return impl_->strong().report(); }
 
 }  // namespace ouro::node

@@ -31,6 +31,7 @@
 
 namespace ouro::strong {
 class Admin;
+struct Report;
 class Service;
 }  // namespace ouro::strong
 
@@ -164,6 +165,10 @@ class Node {
   kv::Batcher& batcher(std::size_t loop);
   kv::Lister& lister(std::size_t loop);
   kv::Watcher& watcher(std::size_t loop);
+  strong::Service& strong(std::size_t loop);
+  strong::Admin& strong_admin(std::size_t loop);
+  /// Any thread.
+  strong::Report shard_report() const;
 
  private:
   class Impl;

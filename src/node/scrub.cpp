@@ -54,6 +54,7 @@ Task<void> Scrub::run() {
       co_await pause(rest_between_rounds);
       continue;
     }
+    for (const Source& source : std::exchange(added_, {})) parts_.sources.push_back(source);
     for (Source& source : parts_.sources) co_await round(source);
     if (!closing_) co_await pause(rest_between_rounds);
   }

@@ -39,6 +39,8 @@ class Scrub {
   explicit Scrub(Parts parts);
 
   void start();
+  /// From the next round on.
+  void add(Source source) { added_.push_back(std::move(source)); }
   /// From the next piece on.
   void set_rate(std::size_t bytes_per_second);
   /// Waits for the piece that is being read.
@@ -50,6 +52,7 @@ class Scrub {
   Task<void> pause(Duration time);
 
   Parts parts_;
+  std::vector<Source> added_;
   std::unique_ptr<Timer> timer_;
   Nursery nursery_;
   bool closing_ = false;

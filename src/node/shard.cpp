@@ -7,6 +7,7 @@
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "node/clock_monitor.hpp"
+#include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>
@@ -160,7 +161,8 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   }
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   dispatcher =
-      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding());
+      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding(),
+                                   parts_.strong->peer_handler(index));
   if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -199,7 +201,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       trouble,
                                                       store.get(),
                                                       shutdown_.get_token(),
-                                                      &many->backup_source()},
+                                                      &many->backup_source(),
+                                                      &parts_.strong->service(index),
+                                                      &parts_.strong->admin(index)},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(*parts_.access, loop.clock());
   http->set_gate(gate.get());

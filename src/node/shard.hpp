@@ -54,6 +54,7 @@ class AccessControl;
 namespace ouro::node {
 
 class ClockMonitor;
+class StrongLoops;
 
 /// Built on the control loop before anything reaches it; after that each is touched on its own loop
 /// only. Borrows what it is given.
@@ -87,6 +88,7 @@ class Shard {
     const kv::ValueThrottle* value_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;
     security::AccessControl* access = nullptr;  ///< Not null.
+    StrongLoops* strong = nullptr;              ///< Not null.
   };
   Shard(Loop& loop, std::size_t index, Parts parts);
 

@@ -1,5 +1,22 @@
 # Hosting: Raft groups, their storage, routing and administration.
 strong_host_sources = files(
+  'host/host.cpp',
+  'host/leader_term.cpp',
+  'host/replica.cpp',
+  'host/replica_set.cpp',
+  'host/replica_store.cpp',
+  'host/shard_format.cpp',
+  'host/shard_leader.cpp',
+  'host/shard_members.cpp',
+  'host/shard_rows.cpp',
+  'host/shard_sizes.cpp',
+  'host/shard_wire.cpp',
+  'host/snapshot_receiver.cpp',
+  'host/snapshot_sender.cpp',
+  'routing/shard_admin.cpp',
+  'routing/shard_census.cpp',
+  'routing/shard_endpoint.cpp',
+  'routing/shard_router.cpp',
 )
 
 # The state machine and the service above it.

@@ -5,6 +5,10 @@
 #include <string>
 #include <vector>
 
+namespace ouro::engine {
+class Db;
+}
+
 namespace ouro::strong {
 
 /// Larger shards take long to move and to repair.
@@ -35,7 +39,8 @@ struct HostCounters {
 struct Report {
   std::vector<ReplicaReport> replicas{};
   HostCounters counters{};
-  std::uint64_t log_bytes = 0;  ///< Of the Raft logs in memory.
+  std::uint64_t log_bytes = 0;           ///< Of the Raft logs in memory.
+  const engine::Db* database = nullptr;  ///< Null unless it is open.
 };
 
 }  // namespace ouro::strong

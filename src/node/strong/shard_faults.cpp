@@ -42,11 +42,13 @@ std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std
   for (const ShardFaultKind& kind : shard_fault_kinds) {
     const auto first = std::ranges::find_if(report.replicas, kind.applies);
     if (first == report.replicas.end()) continue;
-    std::string text = fmt::format("{} shard {} of bucket {}", kind.text, first->shard, first->bucket);
+    std::string text =
+        fmt::format("{} shard {} of bucket {}", kind.text, first->shard, first->bucket);
     if (const auto count = std::ranges::count_if(report.replicas, kind.applies); count > 1)
       text += fmt::format(" (and {} more)", count - 1);
     if (!first->problem.empty()) text.append(": ").append(first->problem);
-    faults.push_back({kind.code, text, "ouro bucket shards " + first->bucket, false, kind.transient});
+    faults.push_back(
+        {kind.code, text, "ouro bucket shards " + first->bucket, false, kind.transient});
   }
   return faults;
 }

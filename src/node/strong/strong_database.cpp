@@ -34,9 +34,10 @@ Status StrongDatabase::open(FileSystem& files, const Options& options) {
   // A table file that the manifest names and that is missing is reported as not_found.
   if (!opened && (opened.error().code == ErrorCode::corruption ||
                   opened.error().code == ErrorCode::not_found)) {
-    spdlog::error("msg=\"database is corrupt; repairing it, then fetching its shards from other "
-                  "members\" directory={:?} cause={:?}",
-                  options.directory, opened.error().message);
+    spdlog::error(
+        "msg=\"database is corrupt; repairing it, then fetching its shards from other "
+        "members\" directory={:?} cause={:?}",
+        options.directory, opened.error().message);
     engine::RepairOptions repair;
     repair.tables = wanted.tables;
     if (const auto repaired = engine::repair(files, options.directory, repair); !repaired)

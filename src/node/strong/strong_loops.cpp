@@ -61,9 +61,10 @@ StrongLoops::StrongLoops(const Parts& parts) {
                           strong::make_machine, parts.read_lane, parts.log_bytes / count,
                           log_for_host, parts.rolled_back},
         index, count));
-    loops_.push_back(std::make_unique<PerLoop>(
-        strong::ShardEndpoint::Parts{loop, index, hosts_, parts.metadata, parts.self, parts.quiesce},
-        parts.administration));
+    loops_.push_back(
+        std::make_unique<PerLoop>(strong::ShardEndpoint::Parts{loop, index, hosts_, parts.metadata,
+                                                               parts.self, parts.quiesce},
+                                  parts.administration));
     hosts_.back()->set_router(loops_.back()->router);
   }
 }

@@ -26,22 +26,22 @@ constexpr cluster::Era eras_after_backup = 1024;
 
 StrongSupervisor::StrongSupervisor(Parts parts)
     : parts_(parts),
-      database_(*parts.storage.strong),
       directory_(parts.config.directory + "/strong"),
-      loops_({parts.world, parts.metadata, parts.administration, parts.self,
-              *parts.storage.read_lanes, plan_strong_memory(parts.config.memory_bytes).logs,
-              [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
-              [this] { asio::post(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
+      loops_(
+          {parts.world, parts.metadata, parts.administration, parts.self, *parts.storage.read_lanes,
+           plan_strong_memory(parts.config.memory_bytes).logs,
+           [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
+           [this] { asio::post(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
       timer_(parts.world.control().clock().make_timer()),
-      nursery_(parts.world.control().executor(), parts.world.control().clock()) {}
+      nursery_(parts.world.control().executor(), parts.world.control().clock()) {
+  parts_.storage.strong_database = [this] { return database_.db(); };
+}
 
 Status StrongSupervisor::start() {
   const Result<DiskTrust> trust = read_disk_trust(*parts_.storage.meta);
   if (!trust) return trust.error();
   trust_ = *trust;
-  const auto names = parts_.files.list(parts_.config.directory);
-  if (!names) return names.error();
-  has_directory_ = std::ranges::find(*names, "strong") != names->end();
+  has_directory_ = parts_.storage.files->exists(directory_);
   started_ = true;
   wake();
   return {};
@@ -88,7 +88,8 @@ Task<void> StrongSupervisor::run() {
       spdlog::warn("msg=\"the shard replicas of this node are not in order\" cause={:?}",
                    done.error().message);
     problem_ = done ? std::string() : done.error().message;
-    if (!closing_ && (!done || !woken_)) co_await timer_->wait_until(clock.now() + strong_look_interval);
+    if (!closing_ && (!done || !woken_))
+      co_await timer_->wait_until(clock.now() + strong_look_interval);
   }
   running_ = false;
 }
@@ -153,8 +154,8 @@ Task<Status> StrongSupervisor::open_database() {
                                         config.memtable_bytes};
   database_.prepare(parts_.world);
   has_directory_ = true;
-  auto work = [&database = database_, &files = parts_.files, &data = *parts_.storage.data, options,
-               lent = memory.engine + memory.logs] {
+  auto work = [&database = database_, &files = *parts_.storage.files, &data = *parts_.storage.data,
+               options, lent = memory.engine + memory.logs] {
     engine::maintenance(data).lend_memory(lent);
     return database.open(files, options);
   };
@@ -165,12 +166,13 @@ Task<Status> StrongSupervisor::open_database() {
                                            std::min(config.memtable_bytes, memory.engine / 8),
                                            false});
   reclaimer_->start();
+  parts_.opened(*database_.db());
   co_return Status();
 }
 
 // A repair, by this node or by an operator, may have dropped any row or entry.
 Task<Status> StrongSupervisor::attach() {
-  auto work = [&files = parts_.files, directory = directory_] {
+  auto work = [&files = *parts_.storage.files, directory = directory_] {
     return kv::hash_of_lost(files, directory);
   };
   auto hashing = kv::on_lane<std::uint64_t>(database_.upkeep_lane(), std::move(work));
@@ -213,7 +215,9 @@ Task<Status> StrongSupervisor::repair_files() {
     const bool discarded = co_await loops_.discard(*damage_);
     if (!discarded) co_return Status();
   }
-  auto replace = [&maintenance, damage = *damage_] { return maintenance.quarantine(damage, false); };
+  auto replace = [&maintenance, damage = *damage_] {
+    return maintenance.quarantine(damage, false);
+  };
   auto replacing = kv::on_lane<void>(database_.upkeep_lane(), std::move(replace));
   const Status replaced = co_await std::move(replacing);
   if (replaced)
@@ -253,6 +257,12 @@ Task<void> StrongSupervisor::close() {
   co_await nursery_.close();
   if (reclaimer_) co_await reclaimer_->close();
   co_await loops_.close();
+}
+
+strong::Report StrongSupervisor::report() const {
+  strong::Report report = loops_.report();
+  report.database = database_.db();
+  return report;
 }
 
 std::vector<api::NodeFault> StrongSupervisor::faults() const {

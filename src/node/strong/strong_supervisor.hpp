@@ -7,12 +7,12 @@
 #include "cluster/replicated_metadata.hpp"
 #include "node/storage.hpp"
 #include "node/strong/disk_trust.hpp"
+#include "node/strong/strong_database.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
 #include "runtime/nursery.hpp"
 
-#include <atomic>
-#include <map>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,11 +27,11 @@ class StrongSupervisor {
   struct Parts {
     World& world;
     Storage& storage;
-    FileSystem& files;
     const NodeConfig& config;
     cluster::ReplicatedMetadata& metadata;
     cluster::Administration& administration;
     NodeId self;
+    std::function<void(engine::Db&)> opened;  ///< Called once, when the database is open.
   };
   explicit StrongSupervisor(Parts parts);
 
@@ -44,6 +44,11 @@ class StrongSupervisor {
   Task<void> retire();
   Task<void> close();
 
+  /// See StrongDatabase::shut(). Call before the other databases are destroyed.
+  void shut() { database_.shut(); }
+
+  /// Any thread.
+  strong::Report report() const;
   /// For `ouro doctor`.
   std::vector<api::NodeFault> faults() const;
 
@@ -61,7 +66,7 @@ class StrongSupervisor {
   Task<Status> quiesce();
 
   Parts parts_;
-  StrongDatabase& database_;
+  StrongDatabase database_;
   const std::string directory_;
   StrongLoops loops_;
   DiskTrust trust_;  // as on disk

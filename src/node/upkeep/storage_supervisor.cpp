@@ -129,7 +129,9 @@ Task<void> StorageSupervisor::close() {
 Task<void> StorageSupervisor::run() {
   while (!closing_) {
     publish();  // first, so that even a short suspension is logged
-    for (engine::Db* const db : {storage_.meta.get(), storage_.data.get()}) {
+    for (engine::Db* const db :
+         {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
+      if (db == nullptr) continue;
       auto work = [db] { return engine::maintenance(*db).resume(); };
       auto resuming = kv::on_lane<void>(*storage_.scrub_lane, work);
       static_cast<void>(co_await std::move(resuming));  // health() has the cause
@@ -144,6 +146,9 @@ void StorageSupervisor::publish() {
   const engine::Health data = engine::maintenance(*storage_.data).health();
   api::StorageReport now;
   now.writes = write_issue(meta.writes > data.writes ? meta : data);
+  if (const engine::Db* const strong = storage_.database("strong");
+      strong != nullptr && now.writes.text.empty())
+    now.writes = write_issue(engine::maintenance(*strong).health());
   if (repair_) {
     now.corruption = repair_->issue();
     now.rebuilding = repair_->rebuilding();

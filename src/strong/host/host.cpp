@@ -75,7 +75,13 @@ void Host::attach(HostStorage storage) {
   replicas_.attach();
 }
 
-void Host::retire() { retiring_ = context_.declines = true; }
+bool Host::retire() {
+  retiring_ = context_.declines = true;
+  return std::ranges::none_of(replicas_.running(), [this](const auto& each) {
+    return each.second->leader() == context_.parts.self &&
+           each.second->core().log().configuration().voters.size() > 1;
+  });
+}
 
 Task<void> Host::close() {
   context_.closing = true;
@@ -140,7 +146,8 @@ void Host::request_turn(ShardId id) {
 void Host::turn() {
   std::vector<std::shared_ptr<Replica>> replicas;
   for (const ShardId id : std::exchange(due_, {}))
-    if (Replica* const replica = replicas_.find(id)) replicas.push_back(replica->shared_from_this());
+    if (Replica* const replica = replicas_.find(id))
+      replicas.push_back(replica->shared_from_this());
   for (const auto& replica : replicas) replica->advance();
   send_packets(replicas);
   write(replicas);
@@ -274,7 +281,8 @@ NodeId Host::known_leader(ShardId id) const {
 void Host::publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas) {
   bool changed = false;
   for (const auto& replica : replicas)
-    changed = std::exchange(leaders_[replica->id()], replica->leader()) != replica->leader() || changed;
+    changed =
+        std::exchange(leaders_[replica->id()], replica->leader()) != replica->leader() || changed;
   if (changed)
     published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>(leaders_));
 }

@@ -32,8 +32,9 @@ class Host {
 
   void attach(HostStorage storage);
   ReplicaSet& replicas() { return replicas_; }
-  /// The node is about to shut down: its leaders hand over.
-  void retire();
+  /// The node is about to shut down: its leaders hand over. Returns whether none is left that has
+  /// another voter.
+  bool retire();
   Task<void> close();
 
   void deliver(NodeId from, PacketBundle bundle);
@@ -64,8 +65,8 @@ class Host {
 
   HostContext context_;
   ReplicaSet replicas_;
-  std::set<ShardId> due_;  // for the next turn
-  std::deque<Writes> writes_;  // in the engine, oldest first
+  std::set<ShardId> due_;         // for the next turn
+  std::deque<Writes> writes_;     // in the engine, oldest first
   std::size_t reserve_used_ = 0;  // since the disk became full
   std::map<ShardId, NodeId> leaders_;
   Published<std::map<ShardId, NodeId>> published_leaders_;

@@ -162,8 +162,8 @@ void LeaderTerm::request_era() {
 
 Task<void> LeaderTerm::raise_era(std::shared_ptr<LeaderTerm> term) {
   cluster::CommandBody command = cluster::RaiseEra{term->facts_.era, term->facts_.bucket};
-  auto proposal = term->host_.parts.administration.carry_out(
-      std::move(command), "a shard's leader", term->now() + era_request_time);
+  auto proposal = term->host_.parts.administration.carry_out(std::move(command), "a shard's leader",
+                                                             term->now() + era_request_time);
   // After a failure the machine asks again.
   static_cast<void>(co_await std::move(proposal));
 }

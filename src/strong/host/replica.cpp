@@ -108,8 +108,9 @@ void Replica::advance() {
 void Replica::watch_for_rollback() {
   const std::uint64_t before = std::exchange(forgot_, core_.hard().forgot);
   if (before != 0 || forgot_ == 0) return;
-  host_.parts.log(true, fmt::format("msg=\"a shard replica has lost entries that it acknowledged\" {}",
-                                    title()));
+  host_.parts.log(
+      true,
+      fmt::format("msg=\"a shard replica has lost entries that it acknowledged\" {}", title()));
   host_.parts.rolled_back();
 }
 
@@ -181,8 +182,8 @@ std::vector<raft::Packet> Replica::take_packets() {
 void Replica::stop(std::string problem) {
   if (!problem.empty() && problem_.empty()) {
     problem_ = std::move(problem);
-    host_.parts.log(true, fmt::format("msg=\"a shard replica has stopped\" {} cause={:?}", title(),
-                                      problem_));
+    host_.parts.log(
+        true, fmt::format("msg=\"a shard replica has stopped\" {} cause={:?}", title(), problem_));
   }
   stopped_ = true;
   follow_role();

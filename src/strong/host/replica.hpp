@@ -30,9 +30,9 @@ class Replica final : public std::enable_shared_from_this<Replica> {
 
   /// A snapshot that is being sent needs the log from its position on.
   struct StreamPin {
-    raft::Index next = 0;       ///< The first entry to keep on disk.
-    std::uint64_t bytes = 0;    ///< applied_bytes() at that entry.
-    bool in_memory = false;     ///< The stream is ending: the log must not be compacted.
+    raft::Index next = 0;     ///< The first entry to keep on disk.
+    std::uint64_t bytes = 0;  ///< applied_bytes() at that entry.
+    bool in_memory = false;   ///< The stream is ending: the log must not be compacted.
   };
 
   Replica(HostContext& host, ShardId id, Assignment assignment, StoredReplica stored);

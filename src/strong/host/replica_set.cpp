@@ -93,7 +93,8 @@ bool ReplicaSet::discard(const engine::Damage& damage) {
 void ReplicaSet::report_failures(Report& report) const {
   for (const auto& [id, problem] : failures_)
     if (const auto at = assigned_.find(id); at != assigned_.end())
-      report.replicas.push_back({.bucket = *at->second.name, .shard = id.shard, .problem = problem});
+      report.replicas.push_back(
+          {.bucket = *at->second.name, .shard = id.shard, .problem = problem});
 }
 
 Task<void> ReplicaSet::run() {
@@ -137,7 +138,8 @@ Task<bool> ReplicaSet::reconcile() {
                                         "shard={} cause={:?}",
                                         id.bucket, id.shard, changed.error().message));
   }
-  std::erase_if(damaged_, [this](ShardId id) { return !assigned_.contains(id) && !stored_.contains(id); });
+  std::erase_if(damaged_,
+                [this](ShardId id) { return !assigned_.contains(id) && !stored_.contains(id); });
   co_return done;
 }
 

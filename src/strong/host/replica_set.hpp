@@ -20,7 +20,8 @@ class ReplicaSet {
 
   /// `is_mine` selects the shards of this loop. `changed` is called when there may be more
   /// replicas than before.
-  ReplicaSet(HostContext& host, std::function<bool(ShardId)> is_mine, std::function<void()> changed);
+  ReplicaSet(HostContext& host, std::function<bool(ShardId)> is_mine,
+             std::function<void()> changed);
 
   /// Opens replicas from now on, with the host's storage.
   void attach();

@@ -157,7 +157,8 @@ Status commit_durably(engine::Db& db, engine::Batch batch) {
 }
 
 Status save_records(engine::Db& db, engine::Batch batch, ShardId id, const StoredReplica& replica) {
-  batch.put(shard_log_table, log_key(id, replica_header_key), encode_replica_header(replica.header));
+  batch.put(shard_log_table, log_key(id, replica_header_key),
+            encode_replica_header(replica.header));
   batch.put(shard_log_table, log_key(id, raft::hard_state_key),
             raft::encode_hard_state(replica.raft.hard));
   batch.put(shard_log_table, log_key(id, applied_state_key),
@@ -273,8 +274,9 @@ Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Inde
                                           raft::Index to, std::size_t bytes_max) {
   std::vector<raft::Entry> entries;
   std::size_t bytes = 0;
-  const auto rows = db.scan(shard_log_table, {shard_entry_key(id, from), shard_entry_key(id, to + 1)},
-                            {.fill_cache = false});
+  const auto rows =
+      db.scan(shard_log_table, {shard_entry_key(id, from), shard_entry_key(id, to + 1)},
+              {.fill_cache = false});
   for (rows->seek_to_first(); rows->valid() && bytes < bytes_max; rows->next()) {
     Result<raft::Entry> entry = entry_at(id, *rows);
     if (!entry) return entry.error();

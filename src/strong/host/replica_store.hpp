@@ -40,9 +40,9 @@ struct ReplicaOrder {
   Era group = 0;
   std::vector<NodeId> founders{};
   NodeId self{};
-  Epoch epoch = 0;            ///< Of the view that says all this.
-  bool damaged = false;       ///< Some of its entries or rows are unreadable.
-  std::uint64_t nonce = 1;    ///< Random and not 0: raft::HardState::forgot, if that is needed.
+  Epoch epoch = 0;             ///< Of the view that says all this.
+  bool damaged = false;        ///< Some of its entries or rows are unreadable.
+  std::uint64_t nonce = 1;     ///< Random and not 0: raft::HardState::forgot, if that is needed.
   std::size_t tail_bytes = 0;  ///< How much of the log before the snapshot to load.
 };
 

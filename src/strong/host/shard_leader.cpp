@@ -170,10 +170,9 @@ void ShardLeader::report(bool sealed) {
   const Assignment& assignment = replica_.assignment();
   if (host_.now() < next_report_ || (sealed && assignment.placement->sealed)) return;
   next_report_ = host_.now() + shard_report_time / 2;
-  host_.nursery.spawn(
-      send_report(host_, cluster::ReportShard{*assignment.name, replica_.id().shard,
-                                              replica_.group(), assignment.placement->wanted_at,
-                                              sealed}));
+  host_.nursery.spawn(send_report(
+      host_, cluster::ReportShard{*assignment.name, replica_.id().shard, replica_.group(),
+                                  assignment.placement->wanted_at, sealed}));
 }
 
 unsigned ShardLeader::missing_voters() const {

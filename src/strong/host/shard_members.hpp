@@ -17,8 +17,8 @@ struct MemberSigns {
 
 struct GroupSigns {
   NodeId self{};
-  raft::Configuration configuration{};     ///< Committed and not joint.
-  std::vector<NodeId> wanted{};            ///< The preferred leader first.
+  raft::Configuration configuration{};      ///< Committed and not joint.
+  std::vector<NodeId> wanted{};             ///< The preferred leader first.
   std::map<NodeId, MemberSigns> members{};  ///< The leader too.
   bool may_yield = false;  ///< It has led long enough to give way to the preferred leader.
 };

@@ -198,7 +198,8 @@ std::optional<std::vector<ReplicaSurvey>> decode_surveys(std::string_view bytes)
 }
 
 Message to_message(const ShardReply& reply) {
-  Message message = begin_message(ShardMessage::reply, reply.result ? *reply.result : SharedBytes());
+  Message message =
+      begin_message(ShardMessage::reply, reply.result ? *reply.result : SharedBytes());
   put_varint(message.meta, reply.result ? 0 : static_cast<unsigned>(reply.result.error().code));
   if (!reply.result) {
     put_varint(message.meta, to_integer(reply.leader));

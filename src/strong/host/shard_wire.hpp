@@ -40,10 +40,10 @@ struct ShardCall {
 struct StreamChunk {
   ShardId id{};
   Era group = 0;
-  raft::Term term = 0;        ///< The sender's.
-  std::uint64_t stream = 0;   ///< Random.
-  std::uint64_t sequence = 0;  ///< From 0.
-  SharedBytes rows{};         ///< A rows command.
+  raft::Term term = 0;                ///< The sender's.
+  std::uint64_t stream = 0;           ///< Random.
+  std::uint64_t sequence = 0;         ///< From 0.
+  SharedBytes rows{};                 ///< A rows command.
   std::optional<AppliedState> end{};  ///< In the last chunk: what the rows amount to.
 };
 

@@ -115,7 +115,8 @@ Task<Census> ShardAdmin::take_census(const cluster::StrongBucket& bucket, Instan
 
 Task<Status> ShardAdmin::create(AdminRequest request, cluster::BucketProperties properties,
                                 KeyCheck has_keys) {
-  cluster::CreateStrong step{request.bucket, cluster::CreateStep::suspend, 0, std::move(properties)};
+  cluster::CreateStrong step{request.bucket, cluster::CreateStep::suspend, 0,
+                             std::move(properties)};
   {
     // A request that breaks a rule says so, whatever the bucket holds.
     cluster::State trial = *administration_.state();

@@ -73,10 +73,12 @@ Result<std::optional<NodeId>> choose_survivor(const cluster::State& state,
   }
   const raft::Configuration reported{placement.voters, {}, {}};
   const bool knows_members = best != nullptr && best->intact;
-  if (raft::is_majority(knows_members ? best->configuration : reported, may_vote)) return not_needed;
+  if (raft::is_majority(knows_members ? best->configuration : reported, may_vote))
+    return not_needed;
   if (silent != raft::no_node)
     return Error{ErrorCode::denied,
-                 cluster::title(state, silent) + " has a replica of shard " + std::to_string(shard) +
+                 cluster::title(state, silent) + " has a replica of shard " +
+                     std::to_string(shard) +
                      " that does not respond: start that node, or declare it lost (ouro cluster "
                      "lost)"};
   return std::optional(survivor);

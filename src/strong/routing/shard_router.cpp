@@ -38,7 +38,8 @@ Result<NodeId> ShardRouter::next_node(const ShardAddress& to, NodeId hint,
   const cluster::StrongBucket* const bucket = view->strong(to.bucket);
   if (bucket == nullptr || bucket->first_era != to.first_era || to.shard >= bucket->shards.size())
     return Error{ErrorCode::not_found, "strong bucket " + to.bucket + " was dropped"};
-  if (const auto last = last_leaders_.find(id); last != last_leaders_.end() && may_try(last->second))
+  if (const auto last = last_leaders_.find(id);
+      last != last_leaders_.end() && may_try(last->second))
     return last->second;
   const cluster::ShardPlacement& placement = bucket->shards[to.shard];
   for (const auto* nodes : {&placement.wanted, &placement.replicas})

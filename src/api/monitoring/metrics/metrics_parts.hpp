@@ -25,6 +25,7 @@ void write_clocks(Exposition& out, const Instruments& instruments, const ClockOf
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
 void write_storage_health(Exposition& out, const Instruments& instruments);
+void write_shards(Exposition& out, const strong::Report& report);
 void write_process(Exposition& out, const Vitals& vitals);
 
 }  // namespace ouro::api

@@ -30,7 +30,7 @@ LAYERS = {
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/", "curl/")),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
@@ -97,7 +97,7 @@ FOLDERS = {
         "leader": ("", "model"),
         "service": ("", "model", "leader"),
     },
-    "net": in_order("os", "disk", "peer", "http"),
+    "net": in_order("os", "disk", "tls", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "monitoring"),
     "src/cluster": in_order("swim", "state", "apply", "planning"),
 }

@@ -31,6 +31,7 @@ node = declare_dependency(
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',
     'node_access.cpp',
+    'peer_key_registry.cpp',
     'strong/disk_trust.cpp',
     'strong/shard_faults.cpp',
     'strong/strong_database.cpp',

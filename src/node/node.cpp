@@ -368,6 +368,7 @@ class Node::Impl {
       all.pulses.push_back(&shard->pulse);
     }
     all.access = &access_->control();
+    all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };

@@ -20,13 +20,14 @@ subdir('cluster')
 subdir('node')
 subdir('many')
 subdir('scenarios')
+subdir('shards')
 subdir('client')
 subdir('cli')
 subdir('fuzz')
 subdir('parsers')
 
 # The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
-computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios']
+computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
 foreach name, suite : suites
   optimization = name in computing_suites ? light_optimization : ['optimization=0']
   test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,

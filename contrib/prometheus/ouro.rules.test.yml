@@ -125,3 +125,44 @@ tests:
             exp_annotations:
               summary: The peer certificate of n1 has expired
               fix: Renew it. The node reloads the file by itself
+
+  - name: shards alert once their trouble lasts
+    interval: 1m
+    input_series:
+      - {series: 'ouro_shard_replicas{instance="n1",state="leaderless"}', values: "0x9 1x90"}
+      - {series: 'ouro_shard_replicas{instance="n1",state="forgot"}', values: "0x9 1x90"}
+      - {series: 'ouro_shards_degraded{instance="n1"}', values: "0x9 1x90"}
+      - {series: 'ouro_shard_largest_bytes{instance="n1"}', values: "0x9 5000000000x90"}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: OuroShardUnavailable}
+      - eval_time: 80m
+        alertname: OuroShardUnavailable
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, state: leaderless}
+            exp_annotations:
+              summary: Shards on n1 have no leader
+              fix: Start the nodes that are down; see ouro bucket shards
+      - {eval_time: 10m, alertname: OuroShardReplicaOut}
+      - eval_time: 80m
+        alertname: OuroShardReplicaOut
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: Shard replicas on n1 have stopped or are not readmitted
+              fix: Run ouro doctor for the reason
+      - {eval_time: 10m, alertname: OuroShardDegraded}
+      - eval_time: 80m
+        alertname: OuroShardDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: Shards led by n1 lack a voter
+              fix: Start the node that is down, or declare it lost
+      - {eval_time: 10m, alertname: OuroShardLarge}
+      - eval_time: 80m
+        alertname: OuroShardLarge
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: A shard led by n1 has more than 4 GiB
+              fix: Delete keys, or copy the bucket into one with more shards

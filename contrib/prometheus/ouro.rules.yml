@@ -142,3 +142,34 @@ groups:
         annotations:
           summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
           fix: "Run ouro doctor for the reason"
+
+  - name: ouro-shards
+    rules:
+      - alert: OuroShardUnavailable
+        expr: ouro_shard_replicas{state="leaderless"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards on {{ $labels.instance }} have no leader"
+          fix: "Start the nodes that are down; see ouro bucket shards"
+      - alert: OuroShardReplicaOut
+        expr: sum without (state) (ouro_shard_replicas{state=~"forgot|stopped"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard replicas on {{ $labels.instance }} have stopped or are not readmitted"
+          fix: "Run ouro doctor for the reason"
+      - alert: OuroShardDegraded
+        expr: ouro_shards_degraded > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shards led by {{ $labels.instance }} lack a voter"
+          fix: "Start the node that is down, or declare it lost"
+      - alert: OuroShardLarge
+        expr: ouro_shard_largest_bytes > 4 * 2 ^ 30
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard led by {{ $labels.instance }} has more than 4 GiB"
+          fix: "Delete keys, or copy the bucket into one with more shards"

@@ -32,6 +32,7 @@ node = declare_dependency(
     'upkeep/key_rotation.cpp',
     'node_access.cpp',
     'peer_key_registry.cpp',
+    'data_documents.cpp',
     'strong/disk_trust.cpp',
     'strong/shard_faults.cpp',
     'strong/strong_database.cpp',

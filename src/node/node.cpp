@@ -1,10 +1,6 @@
 #include "node/node.hpp"
 
-#include "api/admin/liveness_json.hpp"
-#include "api/admin/repair_json.hpp"
 #include "api/http/text.hpp"
-#include "api/monitoring/documents/arcs_json.hpp"
-#include "api/monitoring/documents/log_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
@@ -16,6 +12,7 @@
 #include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
+#include "node/data_documents.hpp"
 #include "node/join.hpp"
 #include "node/memory_plan.hpp"
 #include "node/node_access.hpp"
@@ -308,48 +305,13 @@ class Node::Impl {
 
   /// Those that tell of the whole node.
   void provide_documents(api::NodeDocuments& documents) {
-    documents.provide("anti-entropy", [this](api::DocumentRequest request) {
-      return tell_repair(request.parameter("arcs") == "all");
-    });
+    provide_data_documents(documents,
+                           {world_.control(), *control_, *administration_, *repair_, *arcs_});
     documents.provide("config", [this](const api::DocumentRequest&) { return tell_settings(); });
     if (config_.reload)
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });
-    documents.provide("incoming", [this](const api::DocumentRequest&) { return tell_incoming(); });
-    documents.provide("arcs", [this](const api::DocumentRequest&) { return tell_arcs(); });
-    documents.provide("sightings", [this](const api::DocumentRequest& request) {
-      return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
-    });
-    documents.provide("log", tell_log);
     access_->provide(documents);
     supervisor_.provide(documents);
-  }
-
-  static Task<std::string> tell_log(api::DocumentRequest request) {
-    co_return api::log_json(process_log(), request);
-  }
-
-  Task<std::string> tell_incoming() const {
-    const std::vector<cluster::IncomingArc> incoming = co_await administration_->incoming();
-    co_return api::incoming_json(*administration_->state(), incoming);
-  }
-
-  Task<std::string> tell_arcs() const {
-    const kv::ArcFigures figures = co_await arcs_->look();
-    co_return api::arcs_json(figures, *control_->metadata().view());
-  }
-
-  // On the control loop.
-  Task<std::string> tell_sightings(std::string only) const {
-    api::ClusterLook look;
-    look.state = control_->metadata().state();
-    look.now = world_.control().clock().now();
-    look.wall = world_.control().clock().wall();
-    co_return api::sightings_json(look, control_->sightings(), only);
-  }
-
-  Task<std::string> tell_repair(bool all_arcs) {
-    const kv::RepairStatus status = co_await repair_->status(all_arcs);
-    co_return api::anti_entropy_json(status, *control_->metadata().view());
   }
 
   kv::RepairLimits repair_limits() const {

@@ -27,4 +27,5 @@ suites += {'cluster': [
     'boot_numbers_test.cpp',
     'bucket_quorums_test.cpp',
     'apply_node_keys_test.cpp',
+    'apply_strong_test.cpp',
   ), [cluster, sim]]}

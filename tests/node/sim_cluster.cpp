@@ -113,7 +113,8 @@ void SimCluster::copy_disk(NodeId from, NodeId to) {
   sim::FileSystem& target = machine(to).disk();
   const std::string directory = "/data" + std::to_string(hosts_.at(from).wiped);
   const std::string copy = "/data" + std::to_string(hosts_.at(to).wiped);
-  for (const char* part : {"", "/meta", "/data"}) {
+  for (const char* part : {"", "/meta", "/data", "/strong"}) {
+    if (!source.exists(directory + part)) continue;
     check(target.create_directory(copy + part).has_value());
     const auto names = source.list(directory + part);
     check(names.has_value());

@@ -6,20 +6,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::strong {
 namespace {
 
 constexpr unsigned streams_per_host = 2;
-constexpr std::size_t stream_chunk_bytes = std::size_t{1} << 20;
+constexpr std::size_t stream_chunk_min = std::size_t{4} << 10;
+constexpr std::size_t stream_chunk_max = std::size_t{1} << 20;
 constexpr Duration stream_chunk_time = std::chrono::seconds(10);
 constexpr Duration stream_failure_pause = std::chrono::milliseconds(500);
 
 class SnapshotSender {
  public:
   SnapshotSender(Replica& replica, NodeId to, raft::Term term)
-      : replica_(replica), host_(replica.host()), to_(to) {
+      : replica_(replica),
+        host_(replica.host()),
+        to_(to),
+        chunk_bytes_(std::clamp(host_.parts.log_bytes / 4, stream_chunk_min, stream_chunk_max)) {
     chunk_.id = replica.id();
     chunk_.group = replica.group();
     chunk_.term = term;
@@ -58,8 +63,8 @@ class SnapshotSender {
     const std::shared_ptr<const Rows> rows = make_shard_rows(db, chunk_.id, state_.slot);
     std::string next;
     do {
-      auto read = [rows, snapshot, next] {
-        return read_row_chunk(*rows, snapshot.get(), next, stream_chunk_bytes);
+      auto read = [rows, snapshot, next, bytes = chunk_bytes_] {
+        return read_row_chunk(*rows, snapshot.get(), next, bytes);
       };
       auto reading = kv::on_lane<RowChunk>(host_.parts.read_lane, std::move(read));
       Result<RowChunk> chunk = co_await std::move(reading);
@@ -73,9 +78,8 @@ class SnapshotSender {
 
   Task<Status> send_entries() {
     auto read = [&db = host_.db(), id = chunk_.id, from = state_.index + 1,
-                 to = replica_.visible().index] {
-      return read_log(db, id, from, to, stream_chunk_bytes);
-    };
+                 to = replica_.visible().index,
+                 bytes = chunk_bytes_] { return read_log(db, id, from, to, bytes); };
     auto reading = kv::on_lane<std::vector<raft::Entry>>(host_.parts.read_lane, std::move(read));
     const Result<std::vector<raft::Entry>> entries = co_await std::move(reading);
     if (!entries) co_return entries.error();
@@ -107,6 +111,7 @@ class SnapshotSender {
   Replica& replica_;
   HostContext& host_;
   const NodeId to_;
+  const std::size_t chunk_bytes_;
   StreamChunk chunk_;
   AppliedState state_;  // what the chunks so far amount to
 };

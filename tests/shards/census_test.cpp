@@ -1,5 +1,6 @@
 // When a shard needs a forced recovery, and from which replica.
 #include "strong/routing/shard_census.hpp"
+#include "tests/shards/must.hpp"
 #include "tests/support/catch.hpp"
 
 namespace ouro::strong::census_test {
@@ -37,10 +38,10 @@ TEST_CASE("a shard whose majority is merely down is not recovered") {
   Scene scene;
   scene.answers(a, 10);
   scene.state.members[b].lost = true;
-  CHECK(scene.survivor().value() == std::nullopt);
+  CHECK(must(scene.survivor()) == std::nullopt);
   CHECK(shard_status(scene.bucket, 0, scene.census).state == ShardState::unavailable);
   scene.state.members[c].lost = true;
-  CHECK(scene.survivor().value() == a);
+  CHECK(must(scene.survivor()) == a);
 }
 
 TEST_CASE("the survivor is the most advanced replica that has its log") {
@@ -48,7 +49,7 @@ TEST_CASE("the survivor is the most advanced replica that has its log") {
   scene.answers(a, 10);
   scene.answers(b, 12, true);
   scene.answers(c, 99, true).intact = false;
-  CHECK(scene.survivor().value() == b);
+  CHECK(must(scene.survivor()) == b);
 }
 
 TEST_CASE("a recovery waits for a replica that is neither reachable nor declared lost") {

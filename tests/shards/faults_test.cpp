@@ -1,5 +1,6 @@
 // Shards under crashes, lost and damaged disks, and forced recovery, in the simulator.
 #include "node/recovery.hpp"
+#include "tests/shards/must.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -15,7 +16,7 @@ using Files = std::map<std::string, std::string>;
 
 Files copy_files(sim::FileSystem& disk) {
   Files files;
-  for (const std::string& name : disk.list(directory).value())
+  for (const std::string& name : must(disk.list(directory)))
     files[name] = disk.bytes(std::string(directory).append("/").append(name));
   return files;
 }
@@ -25,7 +26,7 @@ void replace_files(ShardCluster& cluster, NodeId machine, const Files& files) {
   cluster.sim.offline(machine, [&](sim::SimWorld& world, const std::string&) {
     FileSystem& disk = world.files();
     const std::string prefix = directory + "/";
-    for (const std::string& name : disk.list(directory).value())
+    for (const std::string& name : must(disk.list(directory)))
       REQUIRE(disk.remove(prefix + name).has_value());
     for (const auto& [name, bytes] : files) {
       const auto file = disk.create(prefix + name);
@@ -165,7 +166,7 @@ TEST_CASE("a replica that was streamed has the rows, and none that were deleted"
   for (const NodeId machine : cluster.sim.nodes())
     if (machine != behind) restart(cluster, machine);
   cluster.work(5s);
-  CHECK(cluster.recover().value() == std::vector{0u});
+  CHECK(must(cluster.recover()) == std::vector{0u});
   REQUIRE(cluster.settle());
   CHECK(cluster.get("gone") == std::nullopt);
   CHECK(cluster.get("row0") == std::string(2000, 'b'));
@@ -224,7 +225,7 @@ TEST_CASE("a lost majority is recovered by force, in a new era") {
   CHECK(cluster.recover().error().code == ErrorCode::denied);
   REQUIRE(cluster.sim.carry_out(cluster.any(), cluster::ForgetLost{lost, true}, 10s).has_value());
   cluster.sim.scheduler().run_for(3s);
-  CHECK(cluster.recover().value() == std::vector{0u});
+  CHECK(must(cluster.recover()) == std::vector{0u});
   REQUIRE(cluster.settle());
   CHECK(cluster.shards().at(0).voters.size() == 3);
   CHECK(cluster.get("key") == "kept");
@@ -241,7 +242,7 @@ TEST_CASE("a restored node serves a strong bucket only after a recovery, far ahe
   restart(cluster, NodeId(1));
   cluster.sim.scheduler().run_for(5s);
   CHECK(cluster.execute(NodeId(1), {Operation::Kind::get, "key"}).has_error());
-  CHECK(cluster.recover().value() == std::vector{0u, 1u});
+  CHECK(must(cluster.recover()) == std::vector{0u, 1u});
   CHECK(cluster.get("key") == "kept");
   CHECK(cluster.put("key", "new") >> 44 > 1000);
 }

@@ -2,6 +2,7 @@
 #include "strong/host/replica_store.hpp"
 #include "sim/machine.hpp"
 #include "strong/host/shard_rows.hpp"
+#include "tests/shards/must.hpp"
 #include "tests/support/catch.hpp"
 
 namespace ouro::strong::replica_store_test {
@@ -42,7 +43,7 @@ class Disk {
 
   bool has(const std::string& key) {
     const RowSlot slot = open().position.applied.slot;
-    return make_shard_rows(*db_, shard, slot)->get(key, {}).value().has_value();
+    return must(make_shard_rows(*db_, shard, slot)->get(key, {})).has_value();
   }
 
   ShardDisk disk;
@@ -56,7 +57,7 @@ class Disk {
     options.identity = 1;
     options.tables = std::move(tables);
     options.memory_bytes = 1 << 20;
-    return engine::Db::open(options, world_.files(), {*lane_, *lane_, *lane_}).value();
+    return must(engine::Db::open(options, world_.files(), {*lane_, *lane_, *lane_}));
   }
 
   sim::Scheduler scheduler_{1};
@@ -71,9 +72,9 @@ TEST_CASE("a founder founds once: after its replica is gone it starts as one tha
   Disk node;
   CHECK(node.open().raft.hard.forgot == 0);
   CHECK(node.open().raft.snapshot.configuration.voters == std::vector{self, other});
-  CHECK_FALSE(delete_replica(*node.disk.db, shard, 19).value());
-  CHECK(delete_replica(*node.disk.db, shard, 20).value());
-  CHECK(stored_replicas(*node.disk.db).value().empty());
+  CHECK_FALSE(must(delete_replica(*node.disk.db, shard, 19)));
+  CHECK(must(delete_replica(*node.disk.db, shard, 20)));
+  CHECK(must(stored_replicas(*node.disk.db)).empty());
   CHECK(node.open().raft.hard.forgot == 99);
   CHECK(node.open().raft.snapshot.index == 0);
 }

@@ -16,6 +16,7 @@ constexpr unsigned streams_per_host = 2;
 constexpr std::size_t stream_chunk_min = std::size_t{4} << 10;
 constexpr std::size_t stream_chunk_max = std::size_t{1} << 20;
 constexpr Duration stream_chunk_time = std::chrono::seconds(10);
+constexpr Duration stream_install_time = std::chrono::seconds(2);
 constexpr Duration stream_failure_pause = std::chrono::milliseconds(500);
 
 class SnapshotSender {
@@ -44,7 +45,13 @@ class SnapshotSender {
     if (!done) co_return done;
     replica_.pins().at(to_).in_memory = true;
     chunk_.end = state_;
-    co_return co_await send(empty_rows_command());
+    done = co_await send(empty_rows_command());
+    // The pin protects the log until the replica has acknowledged the snapshot to Raft.
+    const Instant enough = host_.now() + stream_install_time;
+    while (done && leads() && replica_.core().followers().at(to_).match() < state_.index &&
+           host_.now() < enough)
+      co_await sleep_until(host_.parts.loop.clock(), host_.now() + host_tick);
+    co_return done;
   }
 
  private:

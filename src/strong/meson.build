@@ -21,6 +21,35 @@ strong_host_sources = files(
 
 # The state machine and the service above it.
 strong_machine_sources = files(
+  'request.cpp',
+  'model/commit.cpp',
+  'model/cursors.cpp',
+  'model/encoding.cpp',
+  'model/evaluate.cpp',
+  'model/holds.cpp',
+  'model/leases.cpp',
+  'model/locks.cpp',
+  'model/plan.cpp',
+  'model/rows.cpp',
+  'leader/calls.cpp',
+  'leader/coordinator.cpp',
+  'leader/delivery.cpp',
+  'leader/effects.cpp',
+  'leader/event_server.cpp',
+  'leader/hold_queue.cpp',
+  'leader/journal.cpp',
+  'leader/key_reader.cpp',
+  'leader/leader_machine.cpp',
+  'leader/lease_server.cpp',
+  'leader/participant.cpp',
+  'leader/read_coordinator.cpp',
+  'leader/read_server.cpp',
+  'leader/stored_state.cpp',
+  'leader/sweeper.cpp',
+  'service/listing.cpp',
+  'service/routing_service.cpp',
+  'service/shard_client.cpp',
+  'service/shard_feed.cpp',
 )
 
 strong_libraries = []

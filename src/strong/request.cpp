@@ -21,11 +21,28 @@ std::optional<Revision> parse_revision(std::string_view text) {
 }
 
 std::string_view name(FailureCode code) {
-  static constexpr std::array names = {
-      "invalid_argument", "not_strong", "bad_ttl", "forbidden", "lease_not_found",
-      "lock_not_found", "lock_held", "not_a_number", "overflow", "too_many",
-      "cursor_too_old", "fenced", "precondition_failed", "value_too_large", "txn_too_large",
-      "key_reused", "no_leader", "overloaded", "key_busy", "timeout", "no_space", "storage"};
+  static constexpr std::array names = {"invalid_argument",
+                                       "not_strong",
+                                       "bad_ttl",
+                                       "forbidden",
+                                       "lease_not_found",
+                                       "lock_not_found",
+                                       "lock_held",
+                                       "not_a_number",
+                                       "overflow",
+                                       "too_many",
+                                       "cursor_too_old",
+                                       "fenced",
+                                       "precondition_failed",
+                                       "value_too_large",
+                                       "txn_too_large",
+                                       "key_reused",
+                                       "no_leader",
+                                       "overloaded",
+                                       "key_busy",
+                                       "timeout",
+                                       "no_space",
+                                       "storage"};
   static_assert(names.size() == static_cast<std::size_t>(FailureCode::storage));
   return names.at(static_cast<std::size_t>(code) - 1);
 }

@@ -8,6 +8,7 @@ fuzz_targets = {
   'http_codec': [net],
   'import': [import_formats, json],
   'liveness': [cluster],
+  'strong_messages': [strong],
   'tls': [net],
 }
 

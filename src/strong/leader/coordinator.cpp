@@ -53,8 +53,8 @@ void Coordinator::tidy_lease(Revision lease, Instant deadline, UniqueFunction<vo
 
 void Coordinator::inquire(CallHandle call, const InquireCall& inquiry) {
   // After a recovery, a leader of the old group may be asked about an attempt of the new one.
-  const bool running = running_.contains(inquiry.attempt) ||
-                       inquiry.attempt.era > term_.host.facts().era;
+  const bool running =
+      running_.contains(inquiry.attempt) || inquiry.attempt.era > term_.host.facts().era;
   if (!is_aborted(inquiry, running, delivery_.find(inquiry.attempt)))
     return term_.calls.respond(call, Verdict{false});
   term_.calls.respond_read(call, term_.journal.last(), Verdict{true});
@@ -175,8 +175,8 @@ void Coordinator::abort(const Attempt& attempt) {
 Failure participant_failure(std::uint32_t shard, ShardResponse response) {
   Failure* const failure = std::get_if<Failure>(&response);
   if (failure != nullptr && !failure->indeterminate) return std::move(*failure);
-  return {FailureCode::no_leader, "the leader of shard " + std::to_string(shard) +
-                                      " did not respond; nothing was applied"};
+  return {FailureCode::no_leader,
+          "the leader of shard " + std::to_string(shard) + " did not respond; nothing was applied"};
 }
 
 }  // namespace ouro::strong

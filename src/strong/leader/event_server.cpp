@@ -27,7 +27,8 @@ ShardResponse scan_events(const Rows& rows, FeedPosition after, std::string_view
     if (!position || !row) return ScanStep::corrupt;
     if (position->number != found.position.count + 1) return ScanStep::stop;
     found.position.count = position->number;
-    std::erase_if(row->events, [&](const KeyEvent& event) { return !event.key.starts_with(prefix); });
+    std::erase_if(row->events,
+                  [&](const KeyEvent& event) { return !event.key.starts_with(prefix); });
     if (!row->events.empty()) found.groups.push_back({position->number, std::move(row->events)});
     bytes += key.size() + value.size();
     return bytes < poll_bytes_max ? ScanStep::next : ScanStep::stop;
@@ -63,13 +64,11 @@ void EventServer::update(Instant now) {
 
 bool EventServer::try_serve(const WaitingPoll& poll, Instant now) {
   if (poll.after.count < term_.journal.applied_position()) {
-    term_.effects.offload(
-        [after = poll.after, prefix = poll.prefix](const Rows& rows) {
-          return scan_events(rows, after, prefix);
-        },
-        [this, call = poll.call](const ShardResponse& response) {
-          term_.calls.respond(call, response);
-        });
+    term_.effects.offload([after = poll.after, prefix = poll.prefix](
+                              const Rows& rows) { return scan_events(rows, after, prefix); },
+                          [this, call = poll.call](const ShardResponse& response) {
+                            term_.calls.respond(call, response);
+                          });
     return true;
   }
   if (poll.until > now) return false;

@@ -11,7 +11,7 @@ namespace {
 
 /// `pending(key)` returns the overlay's row, or null.
 template <class Overlay>
-Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, engine::ReadMode mode,
+Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode mode,
                               const ReadSet& reads, ShardTime time) {
   SeenRows seen;
   const auto get = [&](const std::string& key) -> Result<std::optional<SharedBytes>> {
@@ -51,7 +51,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, engine::
 
 Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
   const auto pending = [this](const std::string& key) { return journal_.pending(key); };
-  return read_through(pending, effects_.rows(), engine::ReadMode::cached, reads, journal_.time());
+  return read_through(pending, effects_.rows(), ReadMode::cached, reads, journal_.time());
 }
 
 void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
@@ -74,7 +74,7 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
           const auto found = copies.find(key);
           return found == copies.end() ? nullptr : &found->second;
         };
-        return read_through(pending, rows, engine::ReadMode::blocking, reads, time);
+        return read_through(pending, rows, ReadMode::blocking, reads, time);
       },
       std::move(done));
 }

@@ -141,8 +141,8 @@ void LeaseServer::tick(Instant now) {
   }
   std::erase_if(revokers_, [&](const auto& revoker) {
     if (revoker.second.deadline > now) return false;
-    term_.calls.respond(revoker.second,
-                        Failure{FailureCode::timeout, "the lease's keys are not deleted yet", true});
+    term_.calls.respond(revoker.second, Failure{FailureCode::timeout,
+                                                "the lease's keys are not deleted yet", true});
     return true;
   });
 }

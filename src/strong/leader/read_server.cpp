@@ -20,7 +20,8 @@ Result<Page> scan_page(const Rows& rows, const PageCall& request, const engine::
   Page page;
   std::size_t bytes = 0;
   const auto visit = [&](std::string_view key, const SharedBytes& stored) {
-    page.more = !page.items.empty() && (page.items.size() >= request.items_max || bytes >= bytes_max);
+    page.more =
+        !page.items.empty() && (page.items.size() >= request.items_max || bytes >= bytes_max);
     if (page.more) return ScanStep::stop;
     std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
     if (!row) return ScanStep::corrupt;

@@ -18,13 +18,15 @@ bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& v
     return row.has_value();
   }
   if (kind == RowKind::decision) {
-    std::optional<DecisionRow> row = from_bytes<DecisionRow>(SharedBytes(std::string(value.view())));
+    std::optional<DecisionRow> row =
+        from_bytes<DecisionRow>(SharedBytes(std::string(value.view())));
     if (row) stored.decisions.push_back(std::move(*row));
     return row.has_value();
   }
   const std::optional<NumberedKey> id = split_row_key(key);
   if (!id) return false;
-  if (kind == RowKind::attachment) return stored.leases.restore_key(id->number, std::string(id->rest));
+  if (kind == RowKind::attachment)
+    return stored.leases.restore_key(id->number, std::string(id->rest));
   if (kind == RowKind::lease) {
     std::optional<LeaseRow> row = from_bytes<LeaseRow>(value);
     if (row) stored.leases.restore(id->number, std::move(*row));

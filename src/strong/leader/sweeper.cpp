@@ -121,7 +121,7 @@ void Sweeper::finish(Sweep sweep, Result<Found> found) {
     if (!rewound) purge_from_ = std::move(found->resume);
     for (const std::string& key : found->rows) delete_if_due(key.substr(1));
   }
-  const bool backlog = found->rows.size() == sweep_rows_max || sweep == Sweep::purge;
+  const bool backlog = found->rows.size() == sweep_rows_max || term_.journal.purging();
   if (backlog) term_.effects.defer([this] { tick(); });
 }
 

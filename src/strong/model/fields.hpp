@@ -21,10 +21,19 @@ void fields(auto& io, Failure& v) { io(v.code, v.detail, v.indeterminate, v.etag
 void fields(auto& io, Caller& v) { io(v.user, v.administrator); }
 void fields(auto& io, Fence& v) { io(v.lock, v.token); }
 void fields(auto& io, EtagList& v) { io(v.any, v.etags); }
-void fields(auto& io, Compare& v) { io(v.key, v.target, v.op, v.etag, v.value, v.exists, v.number); }
-void fields(auto& io, Operation& v) { io(v.kind, v.key, v.value, v.content_type, v.meta, v.ttl_seconds, v.lease, v.by); }
-void fields(auto& io, Txn& v) { io(v.fence, v.if_match, v.if_none_match, v.compare, v.then, v.otherwise, v.idempotency_key, v.caller); }
-void fields(auto& io, Value& v) { io(v.etag, v.bytes, v.content_type, v.meta, v.modified, v.ttl_ms, v.lease); }
+void fields(auto& io, Compare& v) {
+  io(v.key, v.target, v.op, v.etag, v.value, v.exists, v.number);
+}
+void fields(auto& io, Operation& v) {
+  io(v.kind, v.key, v.value, v.content_type, v.meta, v.ttl_seconds, v.lease, v.by);
+}
+void fields(auto& io, Txn& v) {
+  io(v.fence, v.if_match, v.if_none_match, v.compare, v.then, v.otherwise, v.idempotency_key,
+     v.caller);
+}
+void fields(auto& io, Value& v) {
+  io(v.etag, v.bytes, v.content_type, v.meta, v.modified, v.ttl_ms, v.lease);
+}
 void fields(auto& io, OperationResult& v) { io(v.kind, v.existed, v.value); }
 void fields(auto& io, TxnResult& v) { io(v.succeeded, v.compared, v.results); }
 void fields(auto& io, Lease& v) { io(v.id, v.ttl_seconds, v.remaining_ms, v.user, v.locks); }
@@ -32,13 +41,19 @@ void fields(auto& io, LockGrant& v) { io(v.lease, v.token, v.position); }
 void fields(auto& io, HeldLock& v) { io(v.name, v.lease, v.token, v.waiters, v.user); }
 void fields(auto& io, HeldLocks& v) { io(v.locks, v.more); }
 void fields(auto& io, Listed& v) { io(v.key, v.value, v.size); }
-void fields(auto& io, Cursor& v) { io(v.version, v.first_era, v.scope, v.next, v.pins, v.positions); }
+void fields(auto& io, Cursor& v) {
+  io(v.version, v.first_era, v.scope, v.next, v.pins, v.positions);
+}
 
 // Rows.
 
 void fields(auto& io, UniqueId& v) { io(v.shard, v.era, v.term, v.serial); }
-void fields(auto& io, StateRow& v) { io(v.version, v.revision, v.time, v.position, v.recovered_era, v.purging); }
-void fields(auto& io, KeyRow& v) { io(v.etag, v.modified, v.expires, v.lease, v.content_type, v.meta, v.value); }
+void fields(auto& io, StateRow& v) {
+  io(v.version, v.revision, v.time, v.position, v.recovered_era, v.purging);
+}
+void fields(auto& io, KeyRow& v) {
+  io(v.etag, v.modified, v.expires, v.lease, v.content_type, v.meta, v.value);
+}
 void fields(auto& io, ReceiptRow& v) { io(v.fingerprint, v.outcome); }
 void fields(auto& io, NamedKey& v) { io(v.key, v.exclusive, v.with_value); }
 void fields(auto& io, ReadSet& v) { io(v.keys, v.receipt); }

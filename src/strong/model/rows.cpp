@@ -47,8 +47,13 @@ Error corrupt_row(std::string_view key) {
 Value value_of(KeyRow row, ShardTime now) {
   std::uint64_t ttl_ms = 0;
   if (row.expires != 0) ttl_ms = row.expires > now ? row.expires - now : 1;
-  return {row.etag,     std::move(row.value), std::move(row.content_type), std::move(row.meta),
-          row.modified, ttl_ms,               row.lease};
+  return {row.etag,
+          std::move(row.value),
+          std::move(row.content_type),
+          std::move(row.meta),
+          row.modified,
+          ttl_ms,
+          row.lease};
 }
 
 }  // namespace ouro::strong

@@ -15,18 +15,18 @@ constexpr std::size_t listing_bytes_max = std::size_t{4} << 20;
 
 std::optional<Failure> check_list(const List& list) {
   if (list.limit < 1 || list.limit > listing_items_max)
-    return Failure{FailureCode::invalid_argument,
-                   "limit is " + std::to_string(list.limit) + "; it must be 1 to " +
-                       std::to_string(listing_items_max)};
+    return Failure{FailureCode::invalid_argument, "limit is " + std::to_string(list.limit) +
+                                                      "; it must be 1 to " +
+                                                      std::to_string(listing_items_max)};
   if (std::max({list.prefix.size(), list.start.size(), list.end.size()}) > strong_key_size_max)
-    return Failure{FailureCode::invalid_argument, "prefix, start and end may have up to " +
-                                                      std::to_string(strong_key_size_max) +
-                                                      " bytes"};
+    return Failure{
+        FailureCode::invalid_argument,
+        "prefix, start and end may have up to " + std::to_string(strong_key_size_max) + " bytes"};
   return std::nullopt;
 }
 
-std::vector<ShardCall> page_calls(const BucketRoute& route, const List& list, const Cursor& cursor,
-                                  Instant deadline) {
+std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, const Cursor& cursor,
+                                   Instant deadline) {
   const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
   PageCall request{.range = range_of(list), .values = list.values};
   request.range.start = std::max(request.range.start, cursor.next);
@@ -34,7 +34,7 @@ std::vector<ShardCall> page_calls(const BucketRoute& route, const List& list, co
   request.items_max =
       static_cast<std::uint32_t>(std::min(list.limit, 2 * list.limit / shards.size() + 32));
   request.bytes_max = static_cast<std::uint32_t>(listing_bytes_max / shards.size());
-  std::vector<ShardCall> calls;
+  std::vector<LeaderCall> calls;
   calls.reserve(shards.size());
   for (std::size_t at = 0; at < shards.size(); ++at) {
     if (!cursor.pins.empty()) request.pin = cursor.pins[at];
@@ -76,8 +76,8 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
 Task<Outcome<void>> take_cut(ShardClient& client, const BucketRoute& route, const List& list,
                              Cursor& cursor, Instant deadline) {
   const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
-  ShardCall call{route.address(shards[0]), encode_shard_request(CutCall{range_of(list), shards}),
-                 RetryState::Kind::read, deadline};
+  LeaderCall call{route.address(shards[0]), encode_shard_request(CutCall{range_of(list), shards}),
+                  RetryState::Kind::read, deadline};
   ShardResponse response = co_await client.call(std::move(call));
   Outcome<Cut> cut = expect_response<Cut>(std::move(response));
   if (!cut) co_return cut.error();
@@ -90,7 +90,7 @@ Task<Outcome<void>> take_cut(ShardClient& client, const BucketRoute& route, cons
 
 Task<Outcome<Page>> read_page(ShardClient& client, const BucketRoute& route, const List& list,
                               Cursor& cursor, Instant deadline) {
-  std::vector<ShardCall> calls = page_calls(route, list, cursor, deadline);
+  std::vector<LeaderCall> calls = page_calls(route, list, cursor, deadline);
   std::vector<ShardResponse> responses = co_await client.call_all(std::move(calls));
   std::vector<Page> pages;
   pages.reserve(responses.size());

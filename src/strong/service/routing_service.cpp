@@ -139,7 +139,7 @@ class RoutingService final : public LoopService {
 
  private:
   template <class T>
-  Task<Outcome<T>> call(ShardCall request) {
+  Task<Outcome<T>> call(LeaderCall request) {
     ShardResponse response = co_await client_.call(std::move(request));
     if constexpr (std::is_void_v<T>) {
       const Outcome<Acknowledged> done = expect_response<Acknowledged>(std::move(response));

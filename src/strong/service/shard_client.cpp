@@ -18,7 +18,7 @@ constexpr Duration call_retry_time_min = std::chrono::milliseconds(300);
 
 using IndexedResponses = Inbox<std::pair<std::size_t, ShardResponse>>;
 
-Task<void> call_into(ShardClient& client, ShardCall call, std::size_t index,
+Task<void> call_into(ShardClient& client, LeaderCall call, std::size_t index,
                      std::shared_ptr<IndexedResponses> responses) {
   ShardResponse response = co_await client.call(std::move(call));
   responses->send({index, std::move(response)});
@@ -42,11 +42,12 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
     return Failure{FailureCode::no_leader, "the bucket is being created; retry shortly"};
   const cluster::BucketProperties& properties = view->bucket(bucket);
   const auto shards = static_cast<std::uint32_t>(strong->shards.size());
-  return BucketRoute{
-      {bucket, properties.placement, view->hash_seed(), shards}, strong->first_era, properties.watch};
+  return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
+                     strong->first_era,
+                     properties.watch};
 }
 
-Task<ShardResponse> ShardClient::call(ShardCall call) {
+Task<ShardResponse> ShardClient::call(LeaderCall call) {
   RetryState retry(call.kind);
   while (true) {
     const Result<SharedBytes> result = co_await router_.call(call.to, call.request, call.deadline);
@@ -60,7 +61,7 @@ Task<ShardResponse> ShardClient::call(ShardCall call) {
   }
 }
 
-Task<std::vector<ShardResponse>> ShardClient::call_all(std::vector<ShardCall> calls) {
+Task<std::vector<ShardResponse>> ShardClient::call_all(std::vector<LeaderCall> calls) {
   const Failure missing{FailureCode::timeout, "a shard's leader did not respond in time"};
   std::vector<ShardResponse> responses(calls.size(), missing);
   const auto inbox = std::make_shared<IndexedResponses>(clock_);

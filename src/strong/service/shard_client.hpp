@@ -24,7 +24,7 @@ struct BucketRoute {
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
 };
 
-struct ShardCall {
+struct LeaderCall {
   ShardAddress to{};
   SharedBytes request{};  ///< An encoded ShardRequest.
   RetryState::Kind kind = RetryState::Kind::read;
@@ -44,9 +44,9 @@ class ShardClient {
   /// Fails with not_strong, or with no_leader while the bucket is being created.
   Outcome<BucketRoute> route(const std::string& bucket) const;
 
-  Task<ShardResponse> call(ShardCall call);
+  Task<ShardResponse> call(LeaderCall call);
   /// Makes the calls concurrently. The responses are in their order.
-  Task<std::vector<ShardResponse>> call_all(std::vector<ShardCall> calls);
+  Task<std::vector<ShardResponse>> call_all(std::vector<LeaderCall> calls);
 
   Task<void> close();
 

@@ -25,7 +25,7 @@ struct Polled {
 };
 using PollInbox = Inbox<std::optional<Polled>>;  // nothing: wake()
 
-Task<void> poll_into(ShardClient& client, ShardCall call, std::size_t index,
+Task<void> poll_into(ShardClient& client, LeaderCall call, std::size_t index,
                      std::shared_ptr<PollInbox> inbox) {
   ShardResponse response = co_await client.call(std::move(call));
   if (std::holds_alternative<Failure>(response) && !client.closed())
@@ -57,7 +57,7 @@ class ShardFeed final : public Feed {
       if (!cursor_.pins.empty()) co_return Outcome<void>();
       deadline = std::min(deadline, client_.clock().now() + poll_timeout);
     }
-    std::vector<ShardCall> calls;
+    std::vector<LeaderCall> calls;
     calls.reserve(shards_.size());
     for (std::size_t index = 0; index < shards_.size(); ++index)
       calls.push_back(poll_call(index, 0, deadline));
@@ -81,11 +81,10 @@ class ShardFeed final : public Feed {
     while (!failure_) {
       if (changes.empty()) start_polls();
       // Once there are changes, it only takes what has arrived already.
-      const Instant until = changes.empty() ? deadline : Instant();
+      const Instant until = changes.empty() ? deadline : client_.clock().now();
       std::optional<std::optional<Polled>> polled = co_await inbox_->next(until);
       if (!polled || !*polled) break;
       take(std::move(**polled), changes);
-      if (changes.empty() && client_.clock().now() >= deadline + poll_retry_pause) break;
     }
     if (failure_ && changes.empty()) co_return *failure_;
     co_return changes;
@@ -96,7 +95,7 @@ class ShardFeed final : public Feed {
   std::string cursor() const override { return format_cursor(cursor_); }
 
  private:
-  ShardCall poll_call(std::size_t index, std::uint32_t wait_ms, Instant deadline) const {
+  LeaderCall poll_call(std::size_t index, std::uint32_t wait_ms, Instant deadline) const {
     PollCall request{.prefix = list_.prefix, .wait_ms = wait_ms};
     if (!cursor_.positions.empty()) request.after = cursor_.positions[index];
     return {route_.address(shards_[index]), encode_shard_request(request), RetryState::Kind::read,

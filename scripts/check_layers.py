@@ -26,11 +26,11 @@ ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)
 
 LAYERS = {
-    "base": Layer(others=RESULT + ("xxhash.h",)),
+    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/",)),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
@@ -38,7 +38,8 @@ LAYERS = {
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
     "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"), ASIO + ("fmt/",),
                      (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/")),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+                        ((r"tls_channel", ("openssl/",)),)),
 }
 DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
@@ -69,11 +70,13 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+        "backup": KV_CORE + ("hints", "scan"),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {
         "": (),
         "common": ("",),
+        "encryption": ENGINE_SHARED + ("wal", "table"),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
         "table": ENGINE_SHARED,

@@ -43,6 +43,7 @@ bool settle(State& state);
 
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin);
 Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin);
+Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 
@@ -69,5 +70,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin& or
 Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const CloseNames& close, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin& origin);
+
+Result<Applied> carry_out(State& state, const ChangeAccess& change, const Origin& origin);
 
 }  // namespace ouro::cluster::apply_parts

@@ -77,7 +77,6 @@ FOLDERS = {
     "engine": {
         "": (),
         "common": ("",),
-        "encryption": ENGINE_SHARED + ("wal", "table"),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
         "table": ENGINE_SHARED,
@@ -85,6 +84,7 @@ FOLDERS = {
         "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
+        "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
     },
     "src/strong": {
         "": (),

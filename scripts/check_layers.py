@@ -98,7 +98,7 @@ FOLDERS = {
         "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "peer", "http"),
-    "src/api": in_order("http", "data", "admin", "monitoring"),
+    "src/api": in_order("http", "data", "admin", "strong", "monitoring"),
     "src/cluster": in_order("swim", "state", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.

@@ -38,10 +38,13 @@ std::optional<Problem> problem_with_body(const HttpHead& head, const Route& rout
                    "this request has no body: send it without one, or with another method");
   const std::string size = std::to_string(head.content_length);
   const std::string limit = std::to_string(route.body_max);
-  if (route.path.ends_with("{key}"))
+  if (route.path == "/v1/kv/{bucket}/{key}")
     return Problem(413, "value_too_large",
                    "the value has " + size + " bytes: at most " + limit +
                        " are allowed, so split it over several keys");
+  if (route.path.starts_with("/v1/txn/"))
+    return Problem(413, "txn_too_large",
+                   "the transaction has " + size + " bytes: at most " + limit + " are allowed");
   return Problem(413, "body_too_large",
                  "the body has " + size + " bytes: at most " + limit + " are allowed");
 }
@@ -72,7 +75,7 @@ Checked<Match> match_of(const HttpHead& head) {
 
 /// Asked for by clients who store and read, and nothing that may wait for long.
 bool is_about_data(std::string_view route) {
-  return route.starts_with("/v1/kv/") || route == "/v1/batch";
+  return route.starts_with("/v1/kv/") || route == "/v1/batch" || route.starts_with("/v1/txn/");
 }
 
 std::string_view field_of(const HttpResponse& response, std::string_view name) {

@@ -3,6 +3,7 @@
 #include "api/admin/cluster_request_json.hpp"
 #include "api/data/batch_json.hpp"
 #include "api/http/routes.hpp"
+#include "api/strong/request_json.hpp"
 
 #include <array>
 
@@ -17,14 +18,21 @@ constexpr HttpMethod del = HttpMethod::del;
 constexpr std::string_view reading = "r pr consistency timeout";
 constexpr std::string_view writing = "w pw durability sloppy consistency timeout";
 constexpr std::string_view listing =
-    "prefix start end limit cursor values reverse order partial r consistency timeout";
+    "prefix start end limit cursor values reverse order partial r consistency timeout snapshot";
 
-constexpr std::string_view value_headers = "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-*";
+constexpr std::string_view value_headers =
+    "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence Ouro-Lease";
+// A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
+constexpr std::string_view delete_headers =
+    "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence";
+constexpr std::string_view add_headers =
+    "Ouro-Context Idempotency-Key If-Match If-None-Match If-Fence";
 // Repeating a request that changes nothing is always safe.
 constexpr std::string_view query_headers = "Idempotency-Key";
 
 constexpr Permission monitors = allow::cluster(Verb::monitor);
 constexpr Permission operators = allow::cluster(Verb::cluster);
+constexpr Permission lease_users = allow::checked_by_handler({Verb::lock, Verb::bucket_admin});
 constexpr Permission access_admins = allow::cluster(Verb::auth);
 
 // What is asked most stands first.
@@ -32,9 +40,10 @@ constexpr std::array table{
     Route{get, "/v1/kv/{bucket}/{key}", allow::key(Verb::read), get_value, reading, 0, "If-Match"},
     Route{put, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), put_value, writing,
           kv::value_size_max, value_headers},
-    // A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
     Route{del, "/v1/kv/{bucket}/{key}", allow::key(Verb::remove), delete_value, writing, 0,
-          value_headers},
+          delete_headers},
+    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), add_to_number, "add timeout", 0,
+          add_headers, "add"},
 
     Route{get, "/v1/kv/{bucket}", allow::checked_by_handler(Verb::list), list_keys, listing},
     Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value, writing,
@@ -43,6 +52,24 @@ constexpr std::array table{
           run_batch, "", batch_body_max, "Idempotency-Key"},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
           "prefix since feed timeout"},
+
+    Route{post, "/v1/txn/{bucket}", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
+          run_txn, "timeout", txn_body_max, "Idempotency-Key"},
+    Route{post, "/v1/leases/{bucket}", allow::checked_by_handler(Verb::lock), grant_lease, "timeout",
+          coordination_body_max},
+    Route{put, "/v1/leases/{bucket}/{key}", lease_users.unmetered(), renew_lease, "timeout", 0,
+          query_headers},
+    Route{get, "/v1/leases/{bucket}/{key}", lease_users, get_lease, "timeout"},
+    Route{del, "/v1/leases/{bucket}/{key}", lease_users, revoke_lease, "timeout"},
+    Route{post, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), acquire_lock, "timeout",
+          coordination_body_max, query_headers},
+    Route{del, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), release_lock, "token timeout"},
+    Route{get, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), get_lock, "timeout"},
+    Route{get, "/v1/locks/{bucket}", allow::checked_by_handler(Verb::lock), list_locks,
+          "after limit timeout"},
+    Route{get, "/v1/shards/{bucket}", allow::bucket_member, get_shards, "timeout"},
+    Route{post, "/v1/shards/{bucket}/recover", allow::bucket(Verb::bucket_admin), recover_shards,
+          "timeout", coordination_body_max},
 
     Route{get, "/v1/buckets", allow::any_grant, get_buckets},
     Route{put, "/v1/buckets", allow::bucket(Verb::bucket_admin), put_defaults, "",

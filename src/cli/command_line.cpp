@@ -7,6 +7,7 @@
 #include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/interchange_commands.hpp"
 #include "cli/commands/serve_flags.hpp"
+#include "cli/commands/strong_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/suggest.hpp"
@@ -78,6 +79,8 @@ Parser::Parser() {
   for (const auto add : {add_edit, add_scans, add_watch, add_buckets, add_export, add_import})
     add(app, other);
   put_under("Keys and buckets");
+  add_strong_commands(app, other);
+  put_under("Strong buckets");
   add_cluster();
   add_ring();
   for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
@@ -186,6 +189,7 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
     command.add_option(
         "--context", key.context,
         "Context from an earlier read; only the versions that it covers are replaced");
+  if (!gets) add_write_conditions(command, key, puts);
   add_timeout(command, key.timeout_ms, 60'000);
   if (gets) command.add_flag("--siblings", key.siblings, "Print concurrent values as JSON");
   command.add_flag("-v,--verbose", key.verbose,

@@ -59,6 +59,11 @@ struct KeyCommand {
   bool json = false;
   bool curl = false;
   ConnectionFlags connection{};
+  // Conditions of a write to a strong bucket.
+  std::optional<std::string> if_match{};
+  bool if_absent = false;
+  std::optional<std::string> fence{};  ///< NAME:TOKEN
+  std::optional<std::string> lease{};
 };
 
 /// `ouro ring show`, `ouro ring locate` and `ouro ring what-if`.

@@ -15,6 +15,7 @@ cli = declare_dependency(
     'commands/node_compact.cpp', 'terminal_text.cpp', 'connection.cpp',
     'commands/encryption_commands.cpp', 'master_keys.cpp', 'secret_command.cpp',
     'access_config.cpp',
+    'commands/strong_commands.cpp', 'lock/locked_run.cpp', 'lock/process_group.cpp', 'lock/retried_request.cpp',
     override_options: light_optimization,
     dependencies: [node, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, client, net, import_formats])

@@ -90,6 +90,7 @@ Result<Answer> Client::get(std::string_view bucket, std::string_view key, const 
 Result<Answer> Client::put(std::string_view bucket, std::string_view key, std::string value,
                            const Options& options) {
   auto request = request_for("PUT", key_target(bucket, key, options), options.timeout);
+  request.fields = options.fields;
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
   if (options.ttl_seconds)
@@ -101,6 +102,7 @@ Result<Answer> Client::put(std::string_view bucket, std::string_view key, std::s
 Result<Answer> Client::remove(std::string_view bucket, std::string_view key,
                               const Options& options) {
   auto request = request_for("DELETE", key_target(bucket, key, options), options.timeout);
+  request.fields = options.fields;
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   return ask(std::move(request));
 }

@@ -26,6 +26,8 @@ struct Options {
   std::optional<std::string> context;        ///< Of an earlier answer; for writes.
   std::optional<std::string> content_type;   ///< For put.
   std::optional<std::uint64_t> ttl_seconds;  ///< For put: so long the value stays.
+  /// More header fields for put and remove, such as If-Match.
+  std::vector<std::pair<std::string, std::string>> fields{};
 };
 
 /// What a node answered.

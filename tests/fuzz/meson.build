@@ -8,10 +8,11 @@ fuzz_targets = {
   'http_codec': [net],
   'import': [import_formats, json],
   'liveness': [cluster],
+  'strong_request': [api],
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [engine, sim, net, import_formats, cluster]
+fuzz_uses = [engine, sim, net, import_formats, cluster, api]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))

@@ -24,6 +24,7 @@ int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
 }
 
 namespace ouro::short_test {
@@ -99,6 +100,17 @@ TEST_CASE("damaged import files are rejected or read, however they are cut into 
         "\x08"s + R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","value":"MQ=="}],"count":1})",
         "\x08Title\r\nKey;Value;TTL;meta.by\r\na;\"1\"\"\n\";60;Ana\r\n", "\x02id\tname\n1\tAnn\n",
         "\x06"s + R"({"id":1,"name":"Ann"})", "\0\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0"s},
+       3'000);
+}
+
+TEST_CASE("damaged requests to strong buckets are rejected or stay within the limits") {
+  const std::string txn =
+      R"({"fence":{"lock":"job","token":"0000100000000002"},"compare":[{"key":"a","op":">=",)"
+      R"("number":5}],"then":[{"op":"add","key":"a","by":-5},{"op":"put","key_base64":"Yg==",)"
+      R"("value":"x","ttl":9,"meta":{"by":"y"}}],"else":[{"op":"get","key":"a"}]})";
+  play(fuzz_strong_request,
+       {txn, R"({"ttl":10})", R"({"lease":"0000100000000001","wait":5})",
+        "lock=job;token=0000100000000002", R"(W/"0000100000000001", *)"},
        3'000);
 }
 

@@ -7,6 +7,14 @@ foreach name : ['backup', 'buckets', 'command', 'config', 'contract', 'crash', '
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+# Strong buckets.
+foreach name : ['consistency', 'lock', 'strong_api']
+  test(name + '_test', find_program('python3'),
+    args: ['-B', files(name + '_test.py')],
+    env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_CAMPAIGN=' + process_campaign.full_path()],
+    depends: [ouro, process_campaign], suite: 'integration', timeout: 600)
+endforeach
+
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', find_program('python3'),
   args: ['-B', files('../../bench/churn.py'), '--quick'],

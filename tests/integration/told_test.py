@@ -61,6 +61,8 @@ class Told(unittest.TestCase):
 
     def problem(self, words):
         path = []
+        if "--" in words:  # what follows is another program's
+            del words[words.index("--"):]
         while words and words[0] in self.command(*path).below:
             path.append(words.pop(0))
         command = self.command(*path)

@@ -39,4 +39,7 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
-  ), [sim_cluster, json]]}
+    'consistency_scenarios_test.cpp',
+    'consistency_sim_test.cpp',
+    'sim_transport.cpp',
+  ), [sim_cluster, campaign, json]]}

@@ -7,6 +7,7 @@
 #include "cluster/state/quorum_needs.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/admin.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -181,6 +182,37 @@ Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
   co_return content.error();
 }
 
+Task<Result<bool>> has_eventual_keys(const Services& with, std::string bucket) {
+  const Result<cluster::BucketContent> content = co_await content_of(with, std::move(bucket), 1);
+  if (!content) co_return content.error();
+  co_return *content == cluster::BucketContent::some;
+}
+
+strong::AdminRequest strong_admin_request(const Call& call) {
+  constexpr Duration strong_change_time = 30s;
+  return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time};
+}
+
+Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties properties) {
+  const Services& with = call.services;
+  strong::KeyCheck has_keys = [&with, bucket = call.name.bucket] {
+    return has_eventual_keys(with, bucket);
+  };
+  const Status created = co_await with.strong_admin->create(
+      strong_admin_request(call), std::move(properties), std::move(has_keys));
+  if (!created) co_return problem_with_bucket(created.error(), call.asked);
+  call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
+  const auto state = with.administration.state();
+  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), 201);
+}
+
+Task<HttpResponse> drop_strong_bucket(Call call) {
+  const Status dropped = co_await call.services.strong_admin->drop(strong_admin_request(call));
+  if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
+  call.caller.describe_change("strong bucket " + call.name.bucket + " was dropped");
+  co_return new_response(204, call.asked);
+}
+
 }  // namespace
 
 HttpResponse get_buckets(const Call& call) {
@@ -215,9 +247,13 @@ Task<HttpResponse> put_bucket(Call call) {
   Checked<cluster::BucketProperties> wanted =
       parse_properties(call.request.body.view(), with.administration.state()->defaults);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
+  const bool is_strong = is_strong_bucket(with, call.name.bucket);
+  if (!is_strong && wanted->conflicts == cluster::Conflicts::strong)
+    co_return co_await create_strong_bucket(std::move(call), *std::move(wanted));
   const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
   cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
-  const Status looked = co_await look_into(call, set);
+  Status looked;
+  if (!is_strong) looked = co_await look_into(call, set);
   if (!looked) co_return problem_with_bucket(looked.error(), call.asked);
   const Epoch hold = set.hold;
   cluster::CommandBody command = std::move(set);
@@ -234,6 +270,8 @@ Task<HttpResponse> delete_bucket(Call call) {
     co_return problem_response(Problem(400, "bad_parameter", "keep can only be \"properties\""),
                                call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await drop_strong_bucket(std::move(call));
   if (!is_configured(call.services, call.name.bucket)) {
     // It goes by the defaults, and is there for as long as it has keys.
     const Result<cluster::BucketContent> content =

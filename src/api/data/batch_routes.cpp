@@ -124,6 +124,7 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
 /// or is wrong: carry_out() tells that. (Of a name that is wrong kv::Together carries out nothing.)
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
+  if (is_strong_bucket(batch.services, item.name.bucket)) return std::nullopt;
   HttpRequest request = request_of(batch, item);
   Checked<KvOrder> order = read_order(request, item.name, {}, *batch.services.metadata.view());
   if (!order) return std::nullopt;

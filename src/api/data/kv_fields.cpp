@@ -34,6 +34,8 @@ constexpr std::array known{
     Known{"Idempotency-Key", &KvFields::idempotency_key},
     Known{"Ouro-TTL", &KvFields::ttl},
     Known{"Prefer", &KvFields::prefer},
+    Known{"If-Fence", &KvFields::if_fence},
+    Known{"Ouro-Lease", &KvFields::lease},
 };
 
 Problem repeated(std::string_view name) {

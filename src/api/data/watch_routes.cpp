@@ -67,6 +67,8 @@ class EventStream final : public HttpBodySource {
 }  // namespace
 
 Task<HttpResponse> watch_bucket(Call call) {
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await watch_strong_bucket(std::move(call));
   Checked<WatchTerms> terms = read_watch(call);
   if (!terms) co_return problem_response(terms.error(), call.asked);
   if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))

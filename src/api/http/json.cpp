@@ -11,7 +11,10 @@ namespace {
 
 Json names_of(const cluster::View& view, const std::vector<NodeId>& ids) {
   Json names = Json::array();
-  for (const NodeId id : ids) names.push_back(view.node(id)->name);
+  for (const NodeId id : ids) {
+    const cluster::Node* const node = view.node(id);
+    names.push_back(node != nullptr ? Json(node->name) : Json());
+  }
   return names;
 }
 
@@ -129,15 +132,24 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   const ring::Token token = ring::token_of(view.hash_seed(), name.bucket,
                                            ring::placement_part(name.key, bucket.placement));
   const ring::Arc arc = view.ring().arc_of(token);
-  const std::vector<NodeId> list = view.ring().preference_list(arc, bucket.n);
+  const cluster::StrongBucket* const sharded =
+      bucket.conflicts == cluster::Conflicts::strong ? view.strong(name.bucket) : nullptr;
+  const unsigned shard = cluster::shard_of(token, bucket.shards);
+  const std::vector<NodeId> list = sharded != nullptr ? sharded->shards.at(shard).wanted
+                                                      : view.ring().preference_list(arc, bucket.n);
   Json document{{"bucket", name.bucket}};
   put_bytes(document, "key", name.key);
   document["token"] = hex16(token);
   document["arc"] = arc;
   document["epoch"] = view.epoch();
   document["as_of"] = rfc3339(as_of);
-  document["primary"] = view.node(list.front())->name;
+  document["primary"] = names_of(view, list).at(0);
   document["preference_list"] = names_of(view, list);
+  if (sharded != nullptr) {
+    document["shard"] = shard;
+    document["fallbacks"] = Json::array();
+    return dump_json(document);
+  }
   if (view.target()) {
     const cluster::Replicas replicas = view.replicas(arc, bucket.family());
     document["phase"] = phase_name(view.phase(arc));

@@ -54,6 +54,7 @@ struct Action {
 struct Route {
   HttpMethod method;  ///< GET answers HEAD too.
   /// May end in "{bucket}" or "{bucket}/{key}". A key is all that follows, with its slashes.
+  /// Or in "{bucket}/" and a fixed word.
   /// Or in "{name}" or "{id}": one segment, which is Call::name.key.
   std::string_view path;
   Permission permission;
@@ -64,6 +65,8 @@ struct Route {
   /// The restricted headers (header_policy.hpp) that it takes, separated by spaces; others are
   /// refused.
   std::string_view headers{};
+  /// Unless empty, the route exists only for targets that have this query parameter.
+  std::string_view selector{};
 };
 
 /// All routes of a node.

@@ -90,15 +90,27 @@ std::optional<Match> match(const Route& route, std::string_view path) {
   if (shape == "{bucket}/{key}" && slash != rest.npos)
     return Match{&route, rest.substr(0, slash), rest.substr(slash + 1)};
   if (shape == "{bucket}" && slash == rest.npos && !rest.empty()) return Match{&route, rest, {}};
+  if (slash != rest.npos && shape.starts_with("{bucket}/") &&
+      shape.substr(shape.find('/')) == rest.substr(slash))
+    return Match{&route, rest.substr(0, slash), {}};
   if (names_entry(shape) && slash == rest.npos && !rest.empty()) return Match{&route, {}, rest};
   if (shape.empty() && rest.empty()) return Match{&route, {}, {}};
   return std::nullopt;
 }
 
-Problem method_not_allowed(std::string_view path) {
+bool is_selected(const Route& route, std::string_view target) {
+  if (route.selector.empty()) return true;
+  const Result<Target> parsed = parse_target(origin_form(target));
+  return parsed && std::ranges::any_of(parsed->query, [&route](const auto& parameter) {
+           return parameter.first == route.selector;
+         });
+}
+
+Problem method_not_allowed(std::string_view target) {
+  const std::string_view path = path_of(target);
   std::string methods;
   for (const Route& route : routes())
-    if (match(route, path))
+    if (match(route, path) && is_selected(route, target))
       methods.append(methods.empty() ? "" : ", ").append(name_of(route.method));
   Problem problem(405, "method_not_allowed", shown(path) + " has the methods " + methods + " only");
   problem.allow = std::move(methods);
@@ -189,11 +201,11 @@ Checked<Match> find_route(HttpMethod method, std::string_view target) {
   bool exists = false;
   for (const Route& route : routes()) {
     const std::optional<Match> found = match(route, path);
-    if (!found) continue;
+    if (!found || !is_selected(route, target)) continue;
     if (answers(route, method)) return *found;
     exists = true;
   }
-  return exists ? method_not_allowed(path) : no_such_route(path);
+  return exists ? method_not_allowed(target) : no_such_route(path);
 }
 
 Match match_known(const Route& route, std::string_view target) {
@@ -203,7 +215,7 @@ Match match_known(const Route& route, std::string_view target) {
 const Route* route_of(HttpMethod method, std::string_view target) {
   const std::string_view path = path_of(target);
   for (const Route& route : routes())
-    if (answers(route, method) && match(route, path)) return &route;
+    if (answers(route, method) && match(route, path) && is_selected(route, target)) return &route;
   return nullptr;
 }
 

@@ -33,21 +33,19 @@ void put_txn_result(std::string& out, const strong::OperationResult& result) {
   out += '}';
 }
 
-/// Values that are not UTF-8 go to "meta_base64".
+/// If a value is not UTF-8, "meta_base64" has the metadata in its stored form, as in an export.
 void put_snapshot_meta(std::string& out, std::string_view meta) {
-  std::string text, encoded;
+  Json items = Json::object();
+  bool is_text = true;
   for (const MetaItem& item : read_meta(meta)) {
     if (!item.is_users()) continue;
-    const bool is_text = is_utf8(item.value);
-    std::string& object = is_text ? text : encoded;
-    object += object.empty() ? '{' : ',';
-    put_json_text(object, item.name);
-    object += ':';
-    put_json_text(object,
-                  is_text ? std::string(item.value) : encode_base64(item.value, Base64::standard));
+    is_text = is_text && is_utf8(item.value);
+    items[std::string(item.name)] = item.value;
   }
-  if (!text.empty()) out.append(R"(,"meta":)").append(text).append("}");
-  if (!encoded.empty()) out.append(R"(,"meta_base64":)").append(encoded).append("}");
+  if (items.empty()) return;
+  put_json_name(out, "meta");
+  out += items.dump(-1, ' ', false, Json::error_handler_t::replace);
+  if (!is_text) put_json_bytes(out, "meta_base64", encode_base64(meta, Base64::standard));
 }
 
 void put_strong_item(std::string& out, const strong::Listed& listed, const strong::List& list,

@@ -28,6 +28,17 @@ client::Options options_of(const KeyCommand& command) {
   options.timeout = std::chrono::milliseconds(command.timeout_ms);
   options.context = command.context;
   options.content_type = command.content_type;
+  if (const auto& etag = command.if_match) {
+    const bool bare = *etag != "*" && !etag->starts_with('"');
+    options.fields.emplace_back("If-Match", bare ? '"' + *etag + '"' : *etag);
+  }
+  if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
+  if (const auto& fence = command.fence) {
+    const std::size_t colon = fence->find(':');
+    options.fields.emplace_back(
+        "If-Fence", "lock=" + fence->substr(0, colon) + ";token=" + fence->substr(colon + 1));
+  }
+  if (command.lease) options.fields.emplace_back("Ouro-Lease", *command.lease);
   return options;
 }
 
@@ -229,6 +240,7 @@ std::string curl_line(const KeyCommand& command, const client::Endpoint& node, s
   const auto header = [&line](const char* name, const std::string& value) {
     line += " -H " + shell_quoted(std::string(name) + ": " + value);
   };
+  for (const auto& [name, value] : options.fields) header(name.c_str(), value);
   if (options.context) header("Ouro-Context", *options.context);
   if (command.what == KeyCommand::What::put) {
     if (options.ttl_seconds) header("Ouro-TTL", std::to_string(*options.ttl_seconds));

@@ -154,7 +154,7 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
   command.add_option("BUCKET", arguments->bucket, "A strong bucket")->required();
   command.add_option("NAME", arguments->name, "Letters, digits, '.', '_' and '-'")->required();
   // The arguments are taken as they are: in a list, CLI11 would split those in brackets.
-  command.add_option("COMMAND")->description("The command and its arguments, after --")->required();
+  command.add_option("PROGRAM")->description("The command and its arguments, after --")->required();
   command.prefix_command();
   command.add_option("--ttl", arguments->ttl_seconds, "TTL of the lease in seconds")
       ->check(CLI::Range(1, 86'400))
@@ -166,7 +166,7 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
     arguments->command = command.remaining();
     if (arguments->command.empty() || arguments->command.front() != "--")
       throw CLI::ValidationError("put -- before the command");
-    arguments->command.front() = command.get_option("COMMAND")->results().front();
+    arguments->command.front() = command.get_option("PROGRAM")->results().front();
     chosen.action = [arguments]() -> int { run_with_lock(*arguments); };
   });
 }

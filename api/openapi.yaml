@@ -27,6 +27,7 @@ security: [{ token: [] }, { certificate: [] }, {}]
 tags:
   - { name: values, description: Operations on one key. }
   - { name: scans, description: "Scans, batches and watches." }
+  - { name: strong, description: "Transactions, leases, locks and shards. Buckets without conflict=strong reject them with 400 cas_needs_strong." }
   - { name: buckets, description: Bucket properties. }
   - { name: ring, description: Data placement. }
   - { name: cluster, description: "Membership and topology changes." }
@@ -98,6 +99,10 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
+        - { name: Ouro-Lease, in: header, schema: { type: string }, description: "Strong buckets: attaches the key to this lease. A PUT without it detaches the key." }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" }, description: "Seconds until the value expires; 0 means never." }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
@@ -124,9 +129,28 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
       responses:
         "204": { description: Deleted., headers: *answer }
         "404": { $ref: "#/components/responses/NoValue" }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: add_to_number
+      tags: [strong]
+      summary: Add to a number atomically
+      description: The value is a decimal 64-bit signed integer, and an absent key counts as 0. Otherwise 409 not_a_number or overflow.
+      parameters:
+        - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+$" }, example: "-3" }
+        - { $ref: "#/components/parameters/timeout" }
+        - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
+      responses:
+        "200": { description: The sum., headers: *answer, content: { text/plain: { schema: { type: string, pattern: "^-?[0-9]+$" }, example: "7" } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -144,6 +168,7 @@ paths:
         - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
         - { name: cursor, in: query, schema: { type: string }, description: The cursor from the previous page. }
         - { name: values, in: query, schema: { enum: ["0", "1"] } }
+        - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
         - { name: reverse, in: query, schema: { enum: ["0", "1"] } }
         - { name: order, in: query, schema: { enum: [key, token] } }
         - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond, use the available replicas and hints, and mark the response as partial." }
@@ -208,6 +233,7 @@ paths:
       description: |
         The events are put, delete, cursor, resync and end. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
+        A strong bucket delivers every change exactly once, without a context, in order per shard.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
@@ -220,6 +246,167 @@ paths:
           content:
             text/event-stream: { schema: { type: string } }
             application/json: { schema: { type: object, additionalProperties: true } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+
+  /v1/txn/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: run_txn
+      tags: [strong]
+      summary: Run a compare/then/else transaction
+      description: A fence, lease, number or size error fails the whole request, and nothing is applied.
+      parameters: [{ $ref: "#/components/parameters/timeout" }, { $ref: "#/components/parameters/idempotency" }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Txn" }
+            example: { compare: [{ key: a, op: ">=", number: 5 }], then: [{ op: add, key: a, by: -5 }, { op: put, key: b, value: x }], else: [{ op: get, key: a }] }
+      responses:
+        "200":
+          description: One branch ran.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/TxnResult" }
+              example: { succeeded: true, compared: [true], results: [{ status: 200, etag: "0000100000000007", value: "2" }, { status: 201, etag: "0000100000000004" }] }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/leases/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: grant_lease
+      tags: [strong]
+      summary: Grant a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [ttl], properties: { ttl: { type: integer, minimum: 1, maximum: 86400 } } }, example: { ttl: 10 } } } }
+      responses:
+        "201":
+          description: Granted.
+          headers: { Location: { required: true, schema: { type: string } } }
+          content: &lease { application/json: { schema: { $ref: "#/components/schemas/Lease" }, example: { lease: "0000100000000001", ttl: 10 } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/leases/{bucket}/{key}:
+    parameters:
+      - { $ref: "#/components/parameters/bucket" }
+      - { name: key, in: path, required: true, schema: { type: string }, description: The lease ID., example: "0000100000000001" }
+    put:
+      operationId: renew_lease
+      tags: [strong]
+      summary: Renew a lease
+      description: Renewals do not count toward the rate limit.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The TTL starts again., content: *lease }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    get:
+      operationId: get_lease
+      tags: [strong]
+      summary: Get the remaining time and the locks of a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The lease., content: { application/json: { schema: { $ref: "#/components/schemas/Lease" }, example: { lease: "0000100000000001", ttl: 10, remaining_ms: 8250, locks: [job] } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: revoke_lease
+      tags: [strong]
+      summary: Revoke a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "204": { description: Its locks are released and its keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/locks/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: list_locks
+      tags: [strong]
+      summary: List the held locks that the user may use, by name
+      parameters:
+        - { name: after, in: query, schema: { type: string }, description: The last name of the previous page. }
+        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Up to 1000, which is the default." }
+        - { $ref: "#/components/parameters/timeout" }
+      responses:
+        "200":
+          description: A page of locks.
+          content:
+            application/json:
+              schema: { type: object, required: [locks, more], properties: { locks: { type: array, items: { $ref: "#/components/schemas/Lock" } }, more: { type: boolean } } }
+              example: { locks: [{ name: job, lease: "0000100000000001", token: "0000100000000002", waiters: 0 }], more: false }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/locks/{bucket}/{key}:
+    parameters:
+      - { $ref: "#/components/parameters/bucket" }
+      - { name: key, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" }, description: The name of the lock., example: job }
+    post:
+      operationId: acquire_lock
+      tags: [strong]
+      summary: Acquire a lock, or wait in its queue
+      description: With wait 0, a newcomer to a held lock gets 409 lock_held and is not queued. Repeating the request with the same lease keeps the token and the place.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [lease], properties: { lease: { type: string }, wait: { type: integer, minimum: 0, maximum: 60, description: Seconds in addition to the timeout. } } }
+            example: { lease: "0000100000000001", wait: 5 }
+      responses:
+        "200": { description: The lease holds the lock., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002" } } } }
+        "202": { description: The lease is still queued., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002", position: 1 } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    get:
+      operationId: get_lock
+      tags: [strong]
+      summary: Get the holder of a lock; 404 if it is free
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The holder., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002", waiters: 0 } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: release_lock
+      tags: [strong]
+      summary: Release a lock, or leave its queue
+      description: Returns 412 fenced if the token neither holds the lock nor waits for it.
+      parameters:
+        - { name: token, in: query, required: true, schema: { type: string }, example: "0000100000000002" }
+        - { $ref: "#/components/parameters/timeout" }
+      responses:
+        "204": { description: Released or dequeued. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/shards/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_shards
+      tags: [strong]
+      summary: Get the state, leader and replicas of each shard
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200":
+          description: The shards. Unknown values are null.
+          content:
+            application/json:
+              schema: { type: object, required: [shards], properties: { shards: { type: array, items: { $ref: "#/components/schemas/Shard" } } } }
+              example: { shards: [{ shard: 0, state: ok, leader: n1, term: 2, voters: [n1, n2, n3], learners: [], bytes: 0, prepared: 0 }] }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/shards/{bucket}/recover:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: recover_shards
+      tags: [strong]
+      summary: Restart the shards that have lost a majority for good
+      description: Acknowledged writes may be lost, and all leases of the bucket end. Returns 422 while a majority could return.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [accept_data_loss], properties: { accept_data_loss: { const: true } } }, example: { accept_data_loss: true } } } }
+      responses:
+        "200": { description: The recovered shards., content: { application/json: { schema: { type: object, required: [recovered], properties: { recovered: { type: array, items: { type: integer } } } }, example: { recovered: [0] } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -260,6 +447,7 @@ paths:
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
+        A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change.
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -719,6 +907,9 @@ components:
     sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
     context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
+    if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now." }
+    if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
+    if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
 
   responses:
@@ -735,6 +926,7 @@ components:
       headers:
         <<: *answer
         Last-Modified: { schema: { type: string } }
+        Ouro-Lease: { schema: { $ref: "#/components/schemas/Hex16" } }
         Ouro-Expires: { schema: { type: string, format: date-time } }
         "Ouro-Meta-*": { schema: { type: string } }
         Repr-Digest: { schema: { type: string, pattern: "^sha-256=:[A-Za-z0-9+/=]{44}:$" } }
@@ -896,12 +1088,103 @@ components:
               last_modified: { $ref: "#/components/schemas/Time" }
               expires: { $ref: "#/components/schemas/Time" }
               siblings: { type: integer, minimum: 2 }
+              content_type_base64: { type: string }
+              meta: { type: object, additionalProperties: { type: string } }
+              meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
+              lease: { $ref: "#/components/schemas/Hex16" }
               value: { type: string }
               value_base64: { type: string }
         more: { type: boolean }
         cursor: { type: string }
         scan: { enum: [partition, cluster] }
         order: { enum: [key, token] }
+        since: { type: string, description: "Snapshot lists of watched buckets: the watch cursor of the snapshot." }
+    Txn:
+      type: object
+      properties:
+        fence: { type: object, required: [lock, token], properties: { lock: { type: string }, token: { type: string } } }
+        compare:
+          type: array
+          maxItems: 128
+          items:
+            type: object
+            description: A key and exactly one of etag, value, exists and number.
+            properties:
+              key: { type: string }
+              key_base64: { type: string }
+              op: { enum: ["==", "!=", "<", "<=", ">", ">="], default: "==", description: The orderings are for number only. }
+              etag: { type: string }
+              value: { type: string }
+              value_base64: { type: string }
+              exists: { type: boolean }
+              number: { type: integer }
+        then: &operations
+          type: array
+          maxItems: 128
+          items:
+            type: object
+            required: [op]
+            description: "put and append take value, and add takes by. content_type, meta, ttl and lease are for put only."
+            properties:
+              op: { enum: [get, put, append, add, delete] }
+              key: { type: string }
+              key_base64: { type: string }
+              value: { type: string }
+              value_base64: { type: string }
+              content_type: { type: string }
+              meta: { type: object, additionalProperties: { type: string } }
+              ttl: { $ref: "#/components/schemas/Count" }
+              lease: { type: string }
+              by: { type: integer }
+        else: *operations
+    TxnResult:
+      type: object
+      required: [succeeded, compared, results]
+      properties:
+        succeeded: { type: boolean, description: "All compares were true, and then ran." }
+        compared: { type: array, items: { type: boolean } }
+        results:
+          type: array
+          items:
+            type: object
+            required: [status]
+            properties:
+              status: { enum: [200, 201, 204, 404] }
+              etag: { $ref: "#/components/schemas/Hex16" }
+              value: { type: string }
+              value_base64: { type: string }
+              content_type: { type: string }
+              content_type_base64: { type: string }
+    Lease:
+      type: object
+      required: [lease, ttl]
+      properties:
+        lease: { $ref: "#/components/schemas/Hex16" }
+        ttl: { $ref: "#/components/schemas/Count" }
+        remaining_ms: { $ref: "#/components/schemas/Count" }
+        locks: { type: array, items: { type: string } }
+    Lock:
+      type: object
+      required: [lease, token]
+      properties:
+        name: { type: string }
+        lease: { $ref: "#/components/schemas/Hex16" }
+        token: { $ref: "#/components/schemas/Hex16" }
+        position: { type: integer, minimum: 1 }
+        waiters: { $ref: "#/components/schemas/Count" }
+        user: { type: string, description: The creator of the lease. }
+    Shard:
+      type: object
+      required: [shard, state, leader, term, voters, learners, bytes, prepared]
+      properties:
+        shard: { $ref: "#/components/schemas/Count" }
+        state: { enum: [ok, moving, unavailable] }
+        leader: { type: [string, "null"] }
+        term: { type: [integer, "null"] }
+        voters: { $ref: "#/components/schemas/Names" }
+        learners: { $ref: "#/components/schemas/Names" }
+        bytes: { type: [integer, "null"] }
+        prepared: { type: [integer, "null"], description: Transactions that hold keys here and await their decision. }
     Batch:
       type: object
       required: [ops]
@@ -937,7 +1220,8 @@ components:
         w: *quorum
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
-        conflict: { enum: [siblings, lww], description: "siblings returns all concurrent values; lww returns only the latest." }
+        conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
+        shards: { enum: [1, 2, 4, 8, 16, 32, 64], description: "The Raft groups of a strong bucket; default 1. Absent for other buckets." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
@@ -999,6 +1283,7 @@ components:
         arc: { $ref: "#/components/schemas/Count" }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
+        shard: { $ref: "#/components/schemas/Count", description: "In a strong bucket, whose preference_list is the shard's replicas." }
         primary: { type: string }
         preference_list: { $ref: "#/components/schemas/Names" }
         phase: { type: string }

@@ -71,7 +71,7 @@ class Told(unittest.TestCase):
         given, arguments = set(), 0
         while words:
             word = words.pop(0)
-            if not word.startswith("-") or word == "-":
+            if not word.startswith("-") or word == "-" or word[1:].isdigit():
                 arguments += 1
                 continue
             name, _, value = word.partition("=")

@@ -131,7 +131,7 @@ void add_lease_commands(CLI::App& app, Chosen& chosen) {
   });
   const auto add = [&](const char* word, const char* help, const char* method, Render render) {
     CLI::App& command = add_bucket_command(
-        group, word, help, fmt::format("  ouro lease {} jobs 0000100000000001", word), *arguments);
+        group, word, help, "  ouro lease " + std::string(word) + " jobs 0000100000000001", *arguments);
     command.add_option("ID", arguments->lease, "As printed by ouro lease grant")->required();
     on_chosen(command, chosen, [arguments, method, render = std::move(render)] {
       const std::string id = "/" + percent_encode(arguments->lease, false);

@@ -117,3 +117,59 @@ groups:
         annotations:
           summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           fix: "Check the disk's latency and utilization"
+
+  - name: ouro-tls
+    rules:
+      - alert: OuroCertificateExpiring
+        expr: |
+          ouro_tls_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (ouro_tls_certificate_expiry_timestamp_seconds - ouro_tls_certificate_start_timestamp_seconds) / 4,
+            30 * 86400) >= 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateExpired
+        expr: ouro_tls_certificate_expiry_timestamp_seconds < time()
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has expired"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateReloadFailing
+        expr: ouro_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
+          fix: "Run ouro doctor for the reason"
+
+  - name: ouro-shards
+    rules:
+      - alert: OuroShardUnavailable
+        expr: ouro_shard_replicas{state="leaderless"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards on {{ $labels.instance }} have no leader"
+          fix: "Start the nodes that are down; see ouro bucket shards"
+      - alert: OuroShardReplicaOut
+        expr: sum without (state) (ouro_shard_replicas{state=~"forgot|stopped"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard replicas on {{ $labels.instance }} have stopped or are not readmitted"
+          fix: "Run ouro doctor for the reason"
+      - alert: OuroShardDegraded
+        expr: ouro_shards_degraded > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shards led by {{ $labels.instance }} lack a voter"
+          fix: "Start the node that is down, or declare it lost"
+      - alert: OuroShardLarge
+        expr: ouro_shard_largest_bytes > 4 * 2 ^ 30
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard led by {{ $labels.instance }} has more than 4 GiB"
+          fix: "Delete keys, or copy the bucket into one with more shards"

@@ -101,6 +101,8 @@ api = declare_dependency(
     'http/caller.cpp',
     'http/supervision.cpp',
     'monitoring/metrics/access_metrics.cpp',
+    'monitoring/vitals/tls_faults.cpp',
+    'monitoring/metrics/shard_metrics.cpp',
     'strong/change_routes.cpp',
     'strong/conditions.cpp',
     'strong/key_routes.cpp',

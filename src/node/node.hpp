@@ -31,6 +31,7 @@
 
 namespace ouro::strong {
 class Admin;
+struct Report;
 class Service;
 }  // namespace ouro::strong
 
@@ -78,6 +79,7 @@ struct NodeConfig {
   std::string host;
   std::uint16_t http_port = 0;
   std::uint16_t peer_port = 0;
+  bool https = false;  ///< The HTTP port serves TLS.
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
@@ -164,6 +166,10 @@ class Node {
   kv::Batcher& batcher(std::size_t loop);
   kv::Lister& lister(std::size_t loop);
   kv::Watcher& watcher(std::size_t loop);
+  strong::Service& strong(std::size_t loop);
+  strong::Admin& strong_admin(std::size_t loop);
+  /// Any thread.
+  strong::Report shard_report() const;
 
  private:
   class Impl;

@@ -40,5 +40,6 @@ suites += {'api': [
     'watch_routes_test.cpp',
     'request_headers_test.cpp',
     'used_buckets_test.cpp',
+    'tls_faults_test.cpp',
     'strong_requests_test.cpp',
   ), [api, sim, json]]}

@@ -19,7 +19,7 @@ struct CampaignOptions {
   unsigned shards = 4;
   /// Also "unfenced", the lock workload without fencing, which loses updates.
   std::vector<std::string> workloads{"register", "append", "bank", "cycle", "locks", "watch"};
-  unsigned clients = 3;  ///< Of each workload.
+  unsigned clients = 3;                                  ///< Of each workload.
   Duration think_time = std::chrono::milliseconds(300);  ///< The longest pause between two steps.
   std::uint64_t seed = 1;
 };

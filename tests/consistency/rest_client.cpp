@@ -104,7 +104,8 @@ bool RestClient::has_status(const RestResponse& response,
 void RestClient::report(std::string violation) {
   constexpr std::size_t violations_max = 20;
   if (violations_.size() == violations_max) return;
-  violations_.push_back(std::to_string(transport_.elapsed() / 1ms) + " ms: " + std::move(violation));
+  violations_.push_back(std::to_string(transport_.elapsed() / 1ms) +
+                        " ms: " + std::move(violation));
 }
 
 std::vector<std::uint64_t> numbers_in(const std::string& list) {

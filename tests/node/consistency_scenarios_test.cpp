@@ -171,7 +171,8 @@ TEST_CASE("a waiter whose lease has ended is never granted the lock", "[S-63]") 
 TEST_CASE("leader changes neither end a renewed lease nor keep an abandoned one", "[S-64]") {
   Stage stage(1);
   const std::string lease = stage.grant(6), path = "/v1/leases/strong/" + lease;
-  REQUIRE(stage.ask(with_field({"PUT", "/v1/kv/strong/k", "v"}, "Ouro-Lease", lease)).status == 201);
+  REQUIRE(stage.ask(with_field({"PUT", "/v1/kv/strong/k", "v"}, "Ouro-Lease", lease)).status ==
+          201);
   for (int round = 0; round < 6; ++round) {
     stage.restart_leader();
     stage.pass(3s);

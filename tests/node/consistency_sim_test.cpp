@@ -127,7 +127,9 @@ TEST_CASE("every read of a bank shows its total under faults", "[strong-sim][S-5
   run_alone("bank");
 }
 
-TEST_CASE("a ring of keys stays one ring under faults", "[strong-sim][S-54]") { run_alone("cycle"); }
+TEST_CASE("a ring of keys stays one ring under faults", "[strong-sim][S-54]") {
+  run_alone("cycle");
+}
 
 TEST_CASE("fenced lock holders lose no update under faults", "[strong-sim][S-62]") {
   run_alone("locks");

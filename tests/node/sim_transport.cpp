@@ -53,9 +53,10 @@ Task<RestResponse> SimTransport::send(std::uint64_t node, RestRequest request) {
     const std::size_t index = sent_++ % cluster_.machine(at).options().loops;
     auto& loop = cluster_.machine(at).world().loop(index);
     const auto inbox = std::make_shared<Inbox<RestResponse>>(cluster_.clock());
-    asio::co_spawn(loop.executor(),
-                   serve_rest(cluster_.node(at).http(index), loop.clock(), std::move(request), inbox),
-                   [](const std::exception_ptr& escaped) { check(escaped == nullptr); });
+    asio::co_spawn(
+        loop.executor(),
+        serve_rest(cluster_.node(at).http(index), loop.clock(), std::move(request), inbox),
+        [](const std::exception_ptr& escaped) { check(escaped == nullptr); });
     response = co_await inbox->next(deadline);
   }
   if (!response) response.emplace().delivered = serves;

@@ -11,7 +11,8 @@ class SimTransport final : public consistency::Transport {
  public:
   explicit SimTransport(SimCluster& cluster) : cluster_(cluster) {}
 
-  Task<consistency::RestResponse> send(std::uint64_t node, consistency::RestRequest request) override;
+  Task<consistency::RestResponse> send(std::uint64_t node,
+                                       consistency::RestRequest request) override;
   Task<void> delay(Duration time) override;
   Duration elapsed() const override { return cluster_.clock().now().time_since_epoch(); }
 

@@ -45,7 +45,8 @@ kv::Put put_of(HttpRequest& request, kv::KeyName name, const KvTerms& terms, KvF
 }  // namespace
 
 std::string stored_content_type(const KvFields& fields) {
-  return std::string(fields.content_type.empty() ? "application/octet-stream" : fields.content_type);
+  return std::string(fields.content_type.empty() ? "application/octet-stream"
+                                                 : fields.content_type);
 }
 
 Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
@@ -60,7 +61,8 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
                             const cluster::View& view) {
   Checked<KvFields> fields = read_fields(request.head);
   if (!fields) return fields.error();
-  const bool reads = request.head.method == HttpMethod::get || request.head.method == HttpMethod::head;
+  const bool reads =
+      request.head.method == HttpMethod::get || request.head.method == HttpMethod::head;
   if (const char* const header = reads ? nullptr : strong_only_header(*fields))
     return needs_strong_bucket(header, name.bucket);
   KvTerms terms;

@@ -219,7 +219,8 @@ Task<HttpResponse> run_txn(Call call) {
       co_await call.services.strong->execute(*std::move(target), *std::move(txn));
   if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
   HttpResponse response = json_response(call.asked, txn_result_json(*outcome));
-  response.body = call.unsent.count(std::move(response.body));  // never refused: it may have written
+  response.body =
+      call.unsent.count(std::move(response.body));  // never refused: it may have written
   co_return timed(std::move(response), call);
 }
 

@@ -38,8 +38,9 @@ Request with_idempotency_key(Request request, const StrongArguments& arguments) 
 }
 
 int send_add(const StrongArguments& arguments) {
-  const std::string target = strong_path(arguments, "kv", "/" + percent_encode(arguments.key, true)) +
-                             "&add=" + percent_encode(arguments.number, false);
+  const std::string target =
+      strong_path(arguments, "kv", "/" + percent_encode(arguments.key, true)) +
+      "&add=" + percent_encode(arguments.number, false);
   return ask_and_print(arguments.reach, with_idempotency_key({"POST", target}, arguments),
                        [](const Json& sum) { return sum.dump() + "\n"; });
 }
@@ -64,9 +65,10 @@ int send_txn(const StrongArguments& arguments) {
 
 std::string lease_text(const Json& lease) {
   std::vector<std::vector<std::string>> rows{{"LEASE", "TTL", "REMAINING", "LOCKS"}};
-  rows.push_back({lease.at("lease"), lease.at("ttl").dump() + " s",
-                  duration_text(lease.at("remaining_ms").get<double>() / 1000),
-                  fmt::format("{}", fmt::join(lease.at("locks").get<std::vector<std::string>>(), ","))});
+  rows.push_back(
+      {lease.at("lease"), lease.at("ttl").dump() + " s",
+       duration_text(lease.at("remaining_ms").get<double>() / 1000),
+       fmt::format("{}", fmt::join(lease.at("locks").get<std::vector<std::string>>(), ","))});
   return aligned(rows);
 }
 
@@ -131,11 +133,13 @@ void add_lease_commands(CLI::App& app, Chosen& chosen) {
   });
   const auto add = [&](const char* word, const char* help, const char* method, Render render) {
     CLI::App& command = add_bucket_command(
-        group, word, help, "  ouro lease " + std::string(word) + " jobs 0000100000000001", *arguments);
+        group, word, help, "  ouro lease " + std::string(word) + " jobs 0000100000000001",
+        *arguments);
     command.add_option("ID", arguments->lease, "As printed by ouro lease grant")->required();
     on_chosen(command, chosen, [arguments, method, render = std::move(render)] {
       const std::string id = "/" + percent_encode(arguments->lease, false);
-      return ask_and_print(arguments->reach, {method, strong_path(*arguments, "leases", id)}, render);
+      return ask_and_print(arguments->reach, {method, strong_path(*arguments, "leases", id)},
+                           render);
     });
   };
   const Render silent = [](const Json&) { return std::string(); };
@@ -146,11 +150,11 @@ void add_lease_commands(CLI::App& app, Chosen& chosen) {
 
 void add_lock_command(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<LockArguments>();
-  CLI::App& command =
-      add_command(app, "lock", "Run a command while holding a lock",
-                  "  ouro lock jobs nightly -- ./report.sh             wait for the lock\n"
-                  "  ouro lock jobs nightly --wait 0 -- ./report.sh    exit with 4 if it is held\n"
-                  "The command gets OURO_FENCE for ouro put --fence. It is ended if the lease is lost.");
+  CLI::App& command = add_command(
+      app, "lock", "Run a command while holding a lock",
+      "  ouro lock jobs nightly -- ./report.sh             wait for the lock\n"
+      "  ouro lock jobs nightly --wait 0 -- ./report.sh    exit with 4 if it is held\n"
+      "The command gets OURO_FENCE for ouro put --fence. It is ended if the lease is lost.");
   command.add_option("BUCKET", arguments->bucket, "A strong bucket")->required();
   command.add_option("NAME", arguments->name, "Letters, digits, '.', '_' and '-'")->required();
   // The arguments are taken as they are: in a list, CLI11 would split those in brackets.
@@ -175,16 +179,15 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
 
 void add_strong_commands(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<StrongArguments>();
-  CLI::App& add = add_bucket_command(app, "add", "Add to a number atomically and print the sum",
-                                     "  ouro add stock apples 5\n  ouro add stock apples -3",
-                                     *arguments);
+  CLI::App& add =
+      add_bucket_command(app, "add", "Add to a number atomically and print the sum",
+                         "  ouro add stock apples 5\n  ouro add stock apples -3", *arguments);
   add.add_option("KEY", arguments->key, "An absent key counts as 0")->required();
   add.add_option("NUMBER", arguments->number, "A 64-bit signed integer")->required();
   on_chosen(add, chosen, [arguments] { return send_add(*arguments); });
-  CLI::App& txn =
-      add_bucket_command(app, "txn", "Run the transaction on standard input and print its result",
-                         "  ouro txn bank < transfer.json              exits with 4 if a compare fails",
-                         *arguments);
+  CLI::App& txn = add_bucket_command(
+      app, "txn", "Run the transaction on standard input and print its result",
+      "  ouro txn bank < transfer.json              exits with 4 if a compare fails", *arguments);
   on_chosen(txn, chosen, [arguments] { return send_txn(*arguments); });
   for (CLI::App* const command : {&add, &txn})
     command->add_option("--idempotency-key", arguments->idempotency_key,
@@ -209,8 +212,8 @@ void add_shard_commands(CLI::App& bucket, Chosen& chosen) {
 }
 
 void add_write_conditions(CLI::App& command, KeyCommand& key, bool puts) {
-  CLI::Option* const if_match =
-      command.add_option("--if-match", key.if_match, "Only if the key has this ETag (strong buckets)");
+  CLI::Option* const if_match = command.add_option(
+      "--if-match", key.if_match, "Only if the key has this ETag (strong buckets)");
   if_match->type_name("ETAG");
   const auto has_colon = [](const std::string& text) {
     return std::string(text.find(':') == std::string::npos ? "expected NAME:TOKEN" : "");

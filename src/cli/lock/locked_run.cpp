@@ -37,7 +37,8 @@ class LeaseKeeper {
   Uptime poll() {
     if (ended_) return uptime() + ttl_;
     if (!renewal_ && uptime() >= renewed_ + ttl_ / 4)
-      renewal_.emplace(connection_, node_, RetriedRequest::Plan{"PUT", target_, "", ttl_ / 8, ttl_});
+      renewal_.emplace(connection_, node_,
+                       RetriedRequest::Plan{"PUT", target_, "", ttl_ / 8, ttl_});
     if (!renewal_) return renewed_ + ttl_ / 4;
     const std::optional<RetriedRequest::Response> response = renewal_->poll();
     if (!response) return renewal_->next_attempt();
@@ -177,8 +178,9 @@ class LockedRun {
 
   int supervise() {
     ProcessGroup group;
-    const Status started = group.start(
-        arguments_.command, {"OURO_FENCE=" + arguments_.name + ":" + token_, "OURO_LEASE=" + lease_});
+    const Status started =
+        group.start(arguments_.command,
+                    {"OURO_FENCE=" + arguments_.name + ":" + token_, "OURO_LEASE=" + lease_});
     if (!started) return tell_failure(started.error(), false);
     while (!keeper_->is_lost()) {
       if (const std::optional<int> code = group.exit_code()) return *code;

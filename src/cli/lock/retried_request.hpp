@@ -44,7 +44,9 @@ class RetriedRequest {
 
   std::size_t attempts() const { return started_; }
   /// Whether no node has accepted a connection, after each was tried.
-  bool is_unreachable() const { return refused_ == started_ && refused_ >= connection_.nodes.size(); }
+  bool is_unreachable() const {
+    return refused_ == started_ && refused_ >= connection_.nodes.size();
+  }
   const Result<client::Answer>& last_failure() const { return last_failure_; }
 
  private:

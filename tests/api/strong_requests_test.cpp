@@ -5,6 +5,7 @@
 
 #include <limits>
 #include <string>
+#include <utility>
 
 namespace ouro::api::strong_requests_test {
 namespace {
@@ -14,6 +15,12 @@ using Kind = strong::Operation::Kind;
 template <class T>
 std::string code_of(const Checked<T>& parsed) {
   return parsed ? "" : parsed.error().code;
+}
+
+template <class T>
+T accepted(Checked<T> parsed) {
+  REQUIRE(code_of(parsed).empty());
+  return *std::move(parsed);
 }
 
 TEST_CASE("a transaction is parsed with its fence and both branches") {
@@ -82,12 +89,12 @@ TEST_CASE("a list of a transaction has at most 128 items") {
 }
 
 TEST_CASE("the TTL of a lease and the wait for a lock are bounded") {
-  CHECK(parse_lease_ttl(R"({"ttl":86400})").value() == 86'400);
+  CHECK(accepted(parse_lease_ttl(R"({"ttl":86400})")) == 86'400);
   for (const char* const body : {R"({"ttl":0})", R"({"ttl":-1})", R"({"ttl":86401})"})
     CHECK(code_of(parse_lease_ttl(body)) == "bad_ttl");
   for (const char* const body : {"", "{}", R"({"ttl":"5"})", R"({"ttl":5,"id":1})"})
     CHECK(code_of(parse_lease_ttl(body)) == "bad_body");
-  CHECK(parse_acquire(R"({"lease":"x","wait":60})").value().wait == std::chrono::seconds(60));
+  CHECK(accepted(parse_acquire(R"({"lease":"x","wait":60})")).wait == std::chrono::seconds(60));
   for (const char* const body : {"{}", R"({"lease":1})", R"({"lease":"x","wait":61})"})
     CHECK(code_of(parse_acquire(body)) == "bad_body");
 }
@@ -95,7 +102,7 @@ TEST_CASE("the TTL of a lease and the wait for a lock are bounded") {
 TEST_CASE("If-Fence names one lock and one token") {
   for (const char* const text : {"lock=job;token=0000100000000002",
                                  "token=0000100000000002; lock=job", "job:0000100000000002"}) {
-    const strong::Fence fence = parse_fence(text).value();
+    const strong::Fence fence = accepted(parse_fence(text));
     CHECK((fence.lock == "job" && fence.token == 0x100000000002));
   }
   for (const char* const text :

@@ -92,12 +92,14 @@ class Lock(ClusterTest):
         script = '"$OURO" put jobs fenced v --fence "$OURO_FENCE" && echo "$OURO_FENCE" > fence && exit 9'
         self.assertEqual(self.start(script).wait(SECONDS), 9)
         self.assertIsNone(self.holder())
-        self.assertEqual(self.node.put("fenced", b"late", bucket="jobs", If_Fence=self.await_file("fence").strip()).status, 412)
+        late = self.node.put("fenced", b"late", bucket="jobs", If_Fence=self.await_file("fence").strip())
+        self.assert_problem(late, 412, "fenced")
         self.assertEqual(self.start("[ a,b = a,b ]").wait(SECONDS), 0)
         self.assertEqual(self.start("kill -KILL $$").wait(SECONDS), 128 + signal.SIGKILL)
 
     def test_each_run_has_its_own_lease_and_runs_alone(self):
-        runs = [self.start('mkdir inside && echo "$OURO_LEASE" >> leases && sleep 0.2 && rmdir inside') for _ in range(4)]
+        script = 'mkdir inside && echo "$OURO_LEASE" >> leases && sleep 0.2 && rmdir inside'
+        runs = [self.start(script) for _ in range(4)]
         self.assertEqual([run.wait(SECONDS) for run in runs], [0] * 4)
         self.assertEqual(len(set(self.await_file("leases").split())), 4)
 

@@ -138,14 +138,16 @@ class Rest(StrongTest):
         first, second = self.txn(transfer).json(), self.txn(transfer).json()
         self.assertEqual([result["status"] for result in first["results"]], [200, 201, 200, 404])
         self.assertEqual(first["results"][2]["value_base64"], "/w==")
-        self.assertEqual((second["succeeded"], second["compared"], second["results"][0]["value"]), (False, [False], "2"))
+        self.assertEqual((second["succeeded"], second["compared"]), (False, [False]))
+        self.assertEqual(second["results"][0]["value"], "2")
 
     def test_a_batch_mixes_bucket_types(self):
         self.create(shards=2)
         operations = [{"op": "put", "bucket": bucket, "key": key, "value": key}
                       for bucket in (self.bucket, "plain") for key in "ab"]
         results = post(self.node, "/v1/batch", {"ops": operations}).json()["results"]
-        self.assertEqual([(each["status"], "context" in each) for each in results], [(201, False)] * 2 + [(201, True)] * 2)
+        self.assertEqual([(each["status"], "context" in each) for each in results],
+                         [(201, False)] * 2 + [(201, True)] * 2)
         self.assertEqual(self.get("b").body, b"b")
 
     def test_a_lock_passes_to_its_first_waiter_and_fences_the_last_holder(self):
@@ -158,7 +160,8 @@ class Rest(StrongTest):
         queued = self.acquire(waiter, wait=1)
         self.assertEqual((queued.status, queued.json()["position"]), (202, 1))
         self.assertEqual(self.node.ask("GET", lock).json(), {"lease": holder, "token": old, "waiters": 1})
-        self.assertEqual([each["name"] for each in self.node.ask("GET", f"/v1/locks/{self.bucket}").json()["locks"]], ["job"])
+        held = self.node.ask("GET", f"/v1/locks/{self.bucket}").json()["locks"]
+        self.assertEqual([each["name"] for each in held], ["job"])
         self.assertEqual(self.node.ask("DELETE", f"{lock}?token={old}").status, 204)
         self.assert_problem(self.node.ask("DELETE", f"{lock}?token={old}"), 412, "fenced")
         new = self.acquire(waiter).json()["token"]
@@ -181,7 +184,8 @@ class Rest(StrongTest):
         first = self.node.ask("GET", listing + "&limit=1").json()
         etag = self.put("c", b"new").headers["etag"].strip('"')
         rest = self.cluster.nodes[1].ask("GET", f"{listing}&cursor={first['cursor']}").json()
-        self.assertEqual([(item["key"], item["value"], item["meta"], item["lease"]) for item in first["items"] + rest["items"]],
+        items = first["items"] + rest["items"]
+        self.assertEqual([(item["key"], item["value"], item["meta"], item["lease"]) for item in items],
                          [(key, "old", {"by": "test"}, lease) for key in "abc"])
         watch = f"/v1/watch/{self.bucket}?since={first['since']}"
         events = self.node.ask("GET", watch + "&feed=longpoll&timeout=10000").json()["events"]
@@ -207,7 +211,8 @@ class Rest(StrongTest):
             self.assertEqual(ouro("txn", bucket, "--json", stdin=txn)[0], code)
         lease = ouro("lease", "grant", bucket, 60)[1]
         self.assertEqual(ouro("put", bucket, "k", "3", "--lease", lease)[0], 0)
-        self.assertEqual([ouro("lease", word, bucket, lease)[0] for word in ("renew", "show", "revoke", "show")], [0, 0, 0, 3])
+        codes = [ouro("lease", word, bucket, lease)[0] for word in ("renew", "show", "revoke", "show")]
+        self.assertEqual(codes, [0, 0, 0, 3])
         self.assertEqual(self.get("k").status, 404)
         self.assertIn("n1,n2,n3", ouro("bucket", "shards", bucket)[1])
         self.assertEqual(ouro("bucket", "recover", bucket)[0], 2)

@@ -193,6 +193,12 @@ strong::AdminRequest strong_admin_request(const Call& call) {
   return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time};
 }
 
+/// A creation or drop that times out may be recorded already, and then continues.
+HttpResponse problem_with_strong_change(Error error, const Asked& asked) {
+  if (error.code == ErrorCode::timeout) error.code = ErrorCode::connection_lost;
+  return problem_with_bucket(error, asked);
+}
+
 Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties properties) {
   const Services& with = call.services;
   strong::KeyCheck has_keys = [&with, bucket = call.name.bucket] {
@@ -200,7 +206,7 @@ Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties pro
   };
   const Status created = co_await with.strong_admin->create(
       strong_admin_request(call), std::move(properties), std::move(has_keys));
-  if (!created) co_return problem_with_bucket(created.error(), call.asked);
+  if (!created) co_return problem_with_strong_change(created.error(), call.asked);
   call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
   const auto state = with.administration.state();
   co_return json_response(call.asked, bucket_json(*state, call.name.bucket), 201);
@@ -208,7 +214,7 @@ Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties pro
 
 Task<HttpResponse> drop_strong_bucket(Call call) {
   const Status dropped = co_await call.services.strong_admin->drop(strong_admin_request(call));
-  if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
+  if (!dropped) co_return problem_with_strong_change(dropped.error(), call.asked);
   call.caller.describe_change("strong bucket " + call.name.bucket + " was dropped");
   co_return new_response(204, call.asked);
 }

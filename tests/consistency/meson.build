@@ -5,11 +5,9 @@ history_checkers = static_library('history_checkers', 'linearizability.cpp', 'se
 campaign = declare_dependency(
   link_with: static_library('campaign', 'append_workload.cpp', 'bank_workload.cpp', 'campaign.cpp',
     'cycle_workload.cpp', 'lock_workload.cpp', 'register_workload.cpp', 'rest_client.cpp', 'watch_workload.cpp',
-    link_with: history_checkers, dependencies: [runtime, json], override_options: ['optimization=0']),
+    link_with: history_checkers, include_directories: here, dependencies: [runtime, json],
+    override_options: ['optimization=0']),
   dependencies: runtime)
-
-process_campaign = executable('process_campaign', 'process_campaign.cpp', dependencies: [campaign, net],
-  override_options: ['optimization=0'])
 
 suites += {'consistency': [files('linearizability_test.cpp', 'serializability_test.cpp'),
   [base, declare_dependency(link_with: history_checkers)]]}

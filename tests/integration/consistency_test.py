@@ -11,7 +11,7 @@ import subprocess
 import cluster
 from cluster import ClusterTest
 
-CAMPAIGN = os.environ.get("OURO_CAMPAIGN", "build/tests/consistency/process_campaign")
+CAMPAIGN = os.environ.get("OURO_CAMPAIGN", "build/tests/integration/process_campaign")
 SECONDS = int(os.environ.get("OURO_STRONG_SECONDS", "20"))
 SEED = int(os.environ.get("OURO_STRONG_SEED", "1"))
 

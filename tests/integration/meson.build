@@ -8,6 +8,8 @@ foreach name : ['backup', 'buckets', 'command', 'config', 'contract', 'crash', '
 endforeach
 
 # Strong buckets.
+process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
+  dependencies: [campaign, net], override_options: ['optimization=0'])
 foreach name : ['consistency', 'lock', 'strong_api']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],

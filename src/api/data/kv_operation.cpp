@@ -4,6 +4,7 @@
 #include "api/http/text.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
 namespace ouro::api {
@@ -20,6 +21,15 @@ const char* strong_only_header(const KvFields& fields) {
 std::optional<std::string> context_of(const KvFields& fields) {
   if (fields.context.data() == nullptr) return std::nullopt;
   return std::string(fields.context);
+}
+
+std::optional<std::uint64_t> parse_ttl(std::string_view text) {
+  constexpr std::uint64_t seconds_max = std::uint64_t{100} * 365 * 86'400;
+  std::uint64_t seconds = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
+  if (error != std::errc() || end != text.data() + text.size() || seconds > seconds_max)
+    return std::nullopt;
+  return seconds;
 }
 
 unsigned replicas_of(const cluster::View& view, const std::string& bucket) {
@@ -51,9 +61,9 @@ std::string stored_content_type(const KvFields& fields) {
 
 Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
   if (fields.ttl.data() == nullptr) return std::optional<std::uint64_t>();
-  if (const auto seconds = parse_number(fields.ttl)) return std::optional<std::uint64_t>(*seconds);
+  if (const auto seconds = parse_ttl(fields.ttl)) return std::optional<std::uint64_t>(*seconds);
   return Problem(400, "bad_ttl",
-                 "Ouro-TTL is a number of seconds of at most 9 digits; 0: the value stays");
+                 "Ouro-TTL is a number of seconds up to 100 years; 0: the value stays");
 }
 
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,

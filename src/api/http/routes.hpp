@@ -27,6 +27,13 @@ Task<HttpResponse> run_batch(Call call);
 // watch_routes.cpp
 Task<HttpResponse> watch_bucket(Call call);
 
+// backup/backup_routes.cpp
+HttpResponse get_backup_info(const Call& call);
+Task<HttpResponse> get_backup_buckets(Call call);
+Task<HttpResponse> get_backup_bucket(Call call);
+Task<HttpResponse> get_backup_records(Call call);
+Task<HttpResponse> post_backup_records(Call call);
+
 // strong/strong_call.cpp: whether the routes above pass a call on to those below.
 bool is_strong_bucket(const Services& services, std::string_view bucket);
 

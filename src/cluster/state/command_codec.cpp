@@ -79,6 +79,12 @@ void set_bucket_fields(Io& io, Body& body) {
   });
 }
 
+template <class Io, class Body>
+void hold_bucket_fields(Io& io, Body& body) {
+  io.text(body.name, StateLimits::bucket_name_bytes);
+  io.number(body.release);
+}
+
 template <class Kind>
 constexpr bool is_strong_command =
     std::is_same_v<Kind, CreateStrong> || std::is_same_v<Kind, ReportShard> ||
@@ -149,8 +155,7 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, DropBucket> || std::is_same_v<Kind, TruncateBucket>) {
     io.text(body.name, StateLimits::bucket_name_bytes);
   } else if constexpr (std::is_same_v<Kind, HoldBucket>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.release);
+    hold_bucket_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, SetDefaults>) {
     properties_fields(io, body.properties);
   } else if constexpr (std::is_same_v<Kind, DoubleArcs>) {

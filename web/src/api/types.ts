@@ -291,6 +291,10 @@ export interface Sibling {
   last_modified: string;
   value?: string;
   value_base64?: string;
+  content_type_base64?: string;
+  expires?: string;
+  meta?: Record<string, string>;
+  meta_base64?: string;
 }
 
 export type AntiEntropy = NodeDocuments<{

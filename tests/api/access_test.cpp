@@ -36,6 +36,7 @@ struct Secured : Bench {
     define("deleter", {{"b", "t1/", Verb::remove}});
     define("lister", {{"b", "t1/", Verb::list}});
     define("watcher", {{"b", "t1/", Verb::watch}});
+    define("locker", {{"b", "t1/", Verb::lock}});
     define("neighbour",
            {{"c", "", {Verb::read, Verb::write, Verb::remove, Verb::list, Verb::watch}},
             {"c", "", Verb::bucket_admin}});
@@ -111,6 +112,11 @@ Users expected_users(const Route& route, const Users& everybody) {
   const bool reads = route.method == HttpMethod::get;
   Users granted = everybody;
   granted.erase("nobody");
+  if (route.selector == "add") return {"admin", "writer"};
+  if (path.starts_with("/v1/txn/")) return {"admin", "reader", "writer", "deleter"};
+  if (path == "/v1/leases/{bucket}/{key}") return {"admin", "locker", "operator", "owner"};
+  if (path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/")) return {"admin", "locker"};
+  if (path == "/v1/shards/{bucket}/recover") return {"admin", "operator", "owner"};
   if (path == "/v1/kv/{bucket}/{key}" || path.starts_with("/v1/debug/key"))
     return {"admin", reads ? "reader" : route.method == HttpMethod::put ? "writer" : "deleter"};
   if (path == "/v1/kv/{bucket}") return reads ? Users{"admin", "lister"} : Users{"admin"};
@@ -119,7 +125,8 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path == "/v1/buckets") return reads ? granted : Users{"admin", "operator"};
   if (path == "/v1/ring") return granted;
   if (path == "/v1/buckets/{bucket}" && !reads) return {"admin", "operator", "owner"};
-  if (path == "/v1/buckets/{bucket}" || path.starts_with("/v1/ring/locate")) {
+  if (path == "/v1/buckets/{bucket}" || path == "/v1/shards/{bucket}" ||
+      path.starts_with("/v1/ring/locate")) {
     granted.erase("neighbour");
     granted.erase("scraper");
     return granted;
@@ -140,6 +147,7 @@ std::string sample_target(const Route& route) {
            {"{bucket}", "b"}, {"{key}", "t1/k"}, {"{name}", "x"}, {"{id}", "x"}})
     if (const std::size_t at = target.find(pattern); at != target.npos)
       target.replace(at, pattern.size(), value);
+  if (!route.selector.empty()) target.append("?").append(route.selector).append("=1");
   return target;
 }
 

@@ -67,8 +67,10 @@ class Roles(Users, ClusterTest):
     def test_every_operation_needs_credentials_and_a_grant(self):
         anonymous, nobody = self.as_user(None), self.as_user(self.add_user("nobody", [])["token"])
         for path, methods in self.admin.ask("GET", "/openapi.json").json()["paths"].items():
-            target = path.format(bucket="b", key="k", name="x", id="x")
             for method in methods.keys() & {"get", "put", "post", "delete"}:
+                target = path.format(bucket="b", key="k", name="x", id="x")
+                if (method, path) == ("post", "/v1/kv/{bucket}/{key}"):
+                    target += "?add=1"
                 with self.subTest(method=method, path=path):
                     answer = anonymous.ask(method.upper(), target)
                     if path in OPEN:

@@ -14,7 +14,7 @@ fuzz_targets = {
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [engine, sim, net, import_formats, cluster, api]
+fuzz_uses = [engine, sim, net, import_formats, cluster, api, strong]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))

@@ -7,6 +7,7 @@
 #include "base/random.hpp"
 #include "cluster/swim/coding.hpp"
 #include "net/tls/certificate_authority.hpp"
+#include "strong/model/encoding.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -26,6 +27,7 @@ int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
 int fuzz_tls(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_messages(const std::uint8_t* data, std::size_t size);
 int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
 }
 
@@ -112,31 +114,49 @@ TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing
   play(fuzz_tls, {"\5" + hello, "\1" + hello}, 300);
   play(fuzz_tls, {"\2" + net::create_authority(std::chrono::days(1)).certificate}, 100);
   play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
-  TEST_CASE("damaged requests to strong buckets are rejected or stay within the limits") {
-    const std::string txn =
-        R"({"fence":{"lock":"job","token":"0000100000000002"},"compare":[{"key":"a","op":">=",)"
-        R"("number":5}],"then":[{"op":"add","key":"a","by":-5},{"op":"put","key_base64":"Yg==",)"
-        R"("value":"x","ttl":9,"meta":{"by":"y"}}],"else":[{"op":"get","key":"a"}]})";
-    play(fuzz_strong_request,
-         {txn, R"({"ttl":10})", R"({"lease":"0000100000000001","wait":5})",
-          "lock=job;token=0000100000000002", R"(W/"0000100000000001", *)"},
-         3'000);
-  }
+}
 
-  TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
-    const std::string get = "GET /v1/kv/a/b?r=1 HTTP/1.1\r\nHost: x\r\nAccept: */*\r\n\r\n";
-    const std::string put = "PUT /v1/kv/a/b HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello";
-    const std::string chunked =
-        "POST /v1/batch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
-        "5\r\nhello\r\n3;x=y\r\nabc\r\n0\r\n\r\n";
-    // The first byte of each input is a choice of the target's.
-    play(fuzz_http_codec, {"\1" + get, "\7" + put, "\3" + chunked}, 3'000);
-    play(fuzz_frame, {"\1" + get, "\x20" + put, std::string(64, '\0')}, 3'000);
-    cluster::swim::Packet ping;
-    ping.target = NodeId(1);
-    for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
-    play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
-  }
+TEST_CASE("damaged requests to strong buckets are rejected or stay within the limits") {
+  const std::string txn =
+      R"({"fence":{"lock":"job","token":"0000100000000002"},"compare":[{"key":"a","op":">=",)"
+      R"("number":5}],"then":[{"op":"add","key":"a","by":-5},{"op":"put","key_base64":"Yg==",)"
+      R"("value":"x","ttl":9,"meta":{"by":"y"}}],"else":[{"op":"get","key":"a"}]})";
+  play(fuzz_strong_request,
+       {txn, R"({"ttl":10})", R"({"lease":"0000100000000001","wait":5})",
+        "lock=job;token=0000100000000002", R"(W/"0000100000000001", *)"},
+       3'000);
+}
+
+TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
+  const std::string get = "GET /v1/kv/a/b?r=1 HTTP/1.1\r\nHost: x\r\nAccept: */*\r\n\r\n";
+  const std::string put = "PUT /v1/kv/a/b HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello";
+  const std::string chunked =
+      "POST /v1/batch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+      "5\r\nhello\r\n3;x=y\r\nabc\r\n0\r\n\r\n";
+  // The first byte of each input is a choice of the target's.
+  play(fuzz_http_codec, {"\1" + get, "\7" + put, "\3" + chunked}, 3'000);
+  play(fuzz_frame, {"\1" + get, "\x20" + put, std::string(64, '\0')}, 3'000);
+  cluster::swim::Packet ping;
+  ping.target = NodeId(1);
+  for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
+  play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
+}
+
+TEST_CASE("damaged messages and rows of strong buckets are refused or read") {
+  using Kind = strong::Operation::Kind;
+  const strong::Txn txn{.compare = {{"a"}},
+                        .then = {{Kind::put, "a/b"}, {Kind::add, "c"}},
+                        .otherwise = {{Kind::append, "d"}, {Kind::get, "d"}},
+                        .idempotency_key = "once"};
+  const strong::Part part{1, 2, {{"key"}}, "receipt"};
+  const strong::TxnResult result{true, {true}, {{Kind::get, true}}};
+  play(fuzz_strong_messages,
+       {std::string(strong::encode_shard_request(strong::TxnCall{txn}).view()),
+        std::string(strong::encode_shard_request(strong::ResolveCall{{}, part}).view()),
+        std::string(strong::encode_shard_response(result).view()),
+        strong::to_bytes(strong::DecisionRow{{}, {part}})},
+       3'000);
+}
 
 }  // namespace
 }  // namespace ouro::short_test

@@ -27,6 +27,8 @@ class FakeBucket {
   };
 
   explicit FakeBucket(unsigned shards, bool watch = false);
+  FakeBucket(const FakeBucket&) = delete;
+  FakeBucket& operator=(const FakeBucket&) = delete;
 
   /// A key of that shard; a different one for each `index`.
   std::string key_in(unsigned shard, unsigned index = 0) const;

@@ -1,4 +1,5 @@
 // Two-phase commit with a change of leader at every step, and random schedules with faults.
+// OURO_COMMIT_COUNT=N runs N random schedules of each kind.
 #include "tests/strong/fake_bucket.hpp"
 #include "tests/support/catch.hpp"
 
@@ -140,7 +141,7 @@ class Bank {
 };
 
 std::uint64_t seed_count() {
-  const char* const count = std::getenv("OURO_STRONG_COUNT");
+  const char* const count = std::getenv("OURO_COMMIT_COUNT");
   return count != nullptr ? std::strtoull(count, nullptr, 10) : 20;
 }
 

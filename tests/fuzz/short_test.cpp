@@ -8,6 +8,7 @@
 #include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
 #include "net/tls/certificate_authority.hpp"
+#include "strong/model/encoding.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -28,6 +29,7 @@ int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
 int fuzz_tls(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_messages(const std::uint8_t* data, std::size_t size);
 int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
 }
 
@@ -155,6 +157,22 @@ TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
   ping.target = NodeId(1);
   for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
   play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
+}
+
+TEST_CASE("damaged messages and rows of strong buckets are refused or read") {
+  using Kind = strong::Operation::Kind;
+  const strong::Txn txn{.compare = {{"a"}},
+                        .then = {{Kind::put, "a/b"}, {Kind::add, "c"}},
+                        .otherwise = {{Kind::append, "d"}, {Kind::get, "d"}},
+                        .idempotency_key = "once"};
+  const strong::Part part{1, 2, {{"key"}}, "receipt"};
+  const strong::TxnResult result{true, {true}, {{Kind::get, true}}};
+  play(fuzz_strong_messages,
+       {std::string(strong::encode_shard_request(strong::TxnCall{txn}).view()),
+        std::string(strong::encode_shard_request(strong::ResolveCall{{}, part}).view()),
+        std::string(strong::encode_shard_response(result).view()),
+        strong::to_bytes(strong::DecisionRow{{}, {part}})},
+       3'000);
 }
 
 }  // namespace

@@ -119,6 +119,7 @@ void ShardLeader::finish_draining() {
     stop();
     draining_.reset();
     if (!seals) core_.campaign_now();
+    if (!seals && core_.term() == term_) core_.resign();  // a term has one machine
     host_.request_turn(replica_.id());
   } else if (!std::exchange(draining_->transferred, true)) {
     if (!core_.transfer(draining_->successor)) draining_.reset();

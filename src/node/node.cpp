@@ -479,6 +479,9 @@ kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->shard(loop
 kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
 kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
 kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }
+kv::BackupSource& Node::backup_source(std::size_t at) {
+  return impl_->shard(at).many->backup_source();
+}
 kv::Watcher& Node::watcher(std::size_t loop) { return impl_->shard(loop).many->watcher(); }
 strong::Service& Node::strong(std::size_t loop) { return impl_->strong().loops().service(loop); }
 strong::Admin& Node::strong_admin(std::size_t loop) { return impl_->strong().loops().admin(loop); }

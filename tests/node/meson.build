@@ -40,6 +40,7 @@ suites += {'node': [
     'restore_sim_test.cpp',
     'restore_test.cpp',
     'access_sim_test.cpp',
+    'backup_read_test.cpp',
     'consistency_scenarios_test.cpp',
     'consistency_sim_test.cpp',
     'sim_transport.cpp',

@@ -31,6 +31,18 @@ Error not_sharded(const std::string& name) {
   return {ErrorCode::not_found, "there is no strong bucket " + name};
 }
 
+Result<cluster::RecoverShards> plan_recovery(const cluster::State& state, const std::string& name,
+                                             const Census& census) {
+  const cluster::StrongBucket& bucket = state.strong.at(name);
+  cluster::RecoverShards command{name, bucket.era};
+  for (unsigned shard = 0; shard < bucket.shards.size(); ++shard) {
+    const auto survivor = choose_survivor(state, bucket, shard, census);
+    if (!survivor) return survivor.error();
+    if (*survivor) command.survivors[shard] = **survivor;
+  }
+  return command;
+}
+
 Task<Status> check_empty(std::string bucket, const KeyCheck& has_keys) {
   const Result<bool> found = co_await has_keys();
   if (!found) co_return found.error();
@@ -208,25 +220,28 @@ Task<Result<std::vector<ShardStatus>>> ShardAdmin::status(AdminRequest request) 
 }
 
 Task<Result<std::vector<unsigned>>> ShardAdmin::recover(AdminRequest request) {
-  const std::shared_ptr<const cluster::State> state = administration_.state();
-  const cluster::StrongBucket* const bucket = sharded_bucket(*state, request.bucket);
-  if (bucket == nullptr) co_return not_sharded(request.bucket);
-  const Census census = co_await take_census(*bucket, soon(request, census_time));
-  cluster::RecoverShards command{request.bucket, bucket->era};
-  std::vector<unsigned> recovered;
-  for (unsigned shard = 0; shard < bucket->shards.size(); ++shard) {
-    const auto survivor = choose_survivor(*state, *bucket, shard, census);
-    if (!survivor) co_return survivor.error();
-    if (!*survivor) continue;
-    command.survivors[shard] = **survivor;
-    recovered.push_back(shard);
+  // A node that has just been given a replica needs a moment to open it.
+  const Instant enough = soon(request, census_time);
+  Result<cluster::RecoverShards> command = not_sharded(request.bucket);
+  while (!closing_) {
+    const std::shared_ptr<const cluster::State> state = administration_.state();
+    const cluster::StrongBucket* const bucket = sharded_bucket(*state, request.bucket);
+    if (bucket == nullptr) co_return not_sharded(request.bucket);
+    const Census census = co_await take_census(*bucket, soon(request, census_time));
+    command = plan_recovery(*state, request.bucket, census);
+    if (command || clock_.now() >= enough) break;
+    co_await sleep_until(clock_, soon(request, admin_poll));
   }
+  if (!command) co_return command.error();
+  std::vector<unsigned> recovered;
+  recovered.reserve(command->survivors.size());
+  for (const auto& [shard, survivor] : command->survivors) recovered.push_back(shard);
   if (recovered.empty())
     co_return Error{ErrorCode::denied,
                     "every shard of bucket " + request.bucket +
                         " has a majority that is up or could return: start its nodes, or declare "
                         "them lost (ouro cluster lost)"};
-  const Result<Epoch> forced = co_await propose(request, command);
+  const Result<Epoch> forced = co_await propose(request, *command);
   if (!forced) co_return forced.error();
   // The recovery stands even if a leader takes longer.
   request.deadline = soon(request, suspension_time);

@@ -195,7 +195,10 @@ TEST_CASE("a follower with a corrupt table file fetches the shard again") {
   const auto was_streamed = [&] {
     return cluster.sim.node(victim).shard_report().counters.snapshots_received > 0;
   };
-  CHECK(cluster.work(120s, was_streamed));
+  const bool streamed = cluster.work(60s, was_streamed);
+  const Report report = cluster.sim.node(victim).shard_report();
+  INFO((report.replicas.empty() ? "it has no replica" : report.replicas.front().problem));
+  REQUIRE(streamed);
   REQUIRE(cluster.settle());
   cluster.check_counters();
 }

@@ -1,5 +1,6 @@
 #include "strong/host/replica_set.hpp"
 
+#include "base/hash.hpp"
 #include "kv/flow/on_lane.hpp"
 
 #include <fmt/format.h>
@@ -13,6 +14,12 @@ namespace {
 
 constexpr Duration reconcile_pause = std::chrono::milliseconds(500);
 constexpr Duration quiet_poll = std::chrono::milliseconds(5);
+
+/// Whether open_replica() has durably reset a damaged replica. Dropping its old entries comes after
+/// that, and can fail on other corrupt blocks until their file is quarantined.
+bool is_reset(const Result<StoredReplica>& opened) {
+  return opened || opened.error().code == ErrorCode::corruption;
+}
 
 }  // namespace
 
@@ -74,8 +81,10 @@ void ReplicaSet::refresh() {
 
 bool ReplicaSet::discard(const engine::Damage& damage) {
   if (!attached_) return false;
-  if (damaged_file_ != damage.file) {
-    damaged_file_ = damage.file;
+  // The same file comes again with a wider range if its damage has grown.
+  const std::uint64_t name = hash64(damage.lost->end, hash64(damage.lost->start, damage.file));
+  if (damaged_file_ != name) {
+    damaged_file_ = name;
     std::set<ShardId> known = stored_;
     for (const auto& [id, assignment] : assigned_) known.insert(id);
     for (const ShardId id : known) {
@@ -176,8 +185,8 @@ Task<Status> ReplicaSet::open(ShardId id) {
   auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
   auto opening = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
   Result<StoredReplica> stored = co_await std::move(opening);
+  if (order.damaged && is_reset(stored)) damaged_.erase(id);
   if (!stored) co_return stored.error();
-  if (order.damaged) damaged_.erase(id);
   changed_ = true;
   if (attachment != attachment_ || host_.closing || damaged_.contains(id)) co_return Status();
   running_[id] = std::make_shared<Replica>(host_, id, assignment, std::move(*stored));
@@ -187,9 +196,18 @@ Task<Status> ReplicaSet::open(ShardId id) {
 }
 
 Task<Status> ReplicaSet::remove(ShardId id) {
-  // A damaged replica is of no use, whatever epoch it has seen.
-  const Epoch epoch = damaged_.contains(id) ? ~Epoch{0} : view_->epoch();
-  auto work = [&db = host_.db(), id, epoch] { return delete_replica(db, id, epoch); };
+  if (damaged_.contains(id)) {
+    const ReplicaOrder order{
+        .id = id, .damaged = true, .nonce = host_.parts.loop.random().next() | 1};
+    auto reset = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
+    auto resetting = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(reset));
+    const Result<StoredReplica> stored = co_await std::move(resetting);
+    if (!is_reset(stored)) co_return stored.error();
+    damaged_.erase(id);
+  }
+  auto work = [&db = host_.db(), id, epoch = view_->epoch()] {
+    return delete_replica(db, id, epoch);
+  };
   auto deleting = kv::on_lane<bool>(*host_.storage.upkeep_lane, std::move(work));
   const Result<bool> deleted = co_await std::move(deleting);
   if (!deleted) co_return deleted.error();

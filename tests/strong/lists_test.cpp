@@ -42,6 +42,18 @@ TEST_CASE("a page waits for a committed transaction that inserts into its range"
   CHECK(contents(got<Page>(page)) == key + "1");
 }
 
+TEST_CASE("a cut waits for a committed transaction that is not delivered") {
+  FakeBucket bucket(2);
+  const std::string key = bucket.key_in(1);
+  bucket.delays = requests_to<ResolveCall>(1);
+  bucket.start(txn_of({put_op(bucket.key_in(0), "1"), put_op(key, "1")}));
+  const Awaited cut = bucket.start(0, CutCall{{}, {0, 1}});
+  CHECK(state_of(cut) == "waiting");
+  bucket.delays = nullptr;
+  bucket.settle();
+  CHECK(contents(got<Page>(bucket.start(1, page_of(got<Cut>(cut).pins.at(1))))) == key + "1");
+}
+
 TEST_CASE("a cut shows acknowledged writes and no later ones until it is idle for a minute",
           "[cut_sees_pending]") {
   FakeBucket bucket(2, true);

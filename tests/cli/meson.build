@@ -18,4 +18,5 @@ suites += {'cli': [
     'span_export_test.cpp',
     'traces_test.cpp',
     'tls_settings_test.cpp',
+    'secret_command_test.cpp',
   ), [cli, json]]}

@@ -58,6 +58,7 @@ Status unlock_storage(Storage& storage, World& world, const NodeConfig& config) 
 bool Storage::encrypts() const { return encrypted && encrypted->keyring()->active() != nullptr; }
 
 engine::Db* Storage::database(std::string_view name) const {
+  if (name == "strong") return strong_database ? strong_database() : nullptr;
   return name == "meta" ? meta.get() : data.get();
 }
 

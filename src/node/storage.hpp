@@ -10,6 +10,7 @@
 #include "runtime/world.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -43,6 +44,8 @@ struct Storage {
   FileSystem* files = nullptr;
   FileSystem* disk = nullptr;
   std::shared_ptr<engine::EncryptedFileSystem> encrypted;  ///< Null without master keys.
+  /// Set by the owner of the database "strong". Returns null until that is open.
+  std::function<engine::Db*()> strong_database;
   std::unique_ptr<Lane> key_lane;  ///< Null without master keys.
 
   // Lanes outlive the databases that work on them: declared before.

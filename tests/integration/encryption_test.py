@@ -75,10 +75,13 @@ class EncryptionTest(unittest.TestCase):
         self.server.stop()
         self.assertEqual(leaks(self.server.directory), [])
 
-    def test_hints_are_encrypted(self):
+    def test_hints_and_strong_buckets_are_encrypted(self):
         demo = cluster.Cluster(self.root / "demo", 3, {"OURO_ENCRYPTION_KEY_FILE": str(self.key_file)})
         self.addCleanup(demo.stop)
         node = demo.start().nodes[0]
+        created = node.ask("PUT", "/v1/buckets/accounts", '{"conflict":"strong"}', {"Content-Type": "application/json"})
+        self.assertEqual(created.status // 100, 2, created)
+        wait_until(lambda: node.put(KEY, VALUE, bucket="accounts").status // 100 == 2, 60, "a strong write")
         demo.kill("n3")
         wait_until(lambda: node.put(KEY, VALUE).status // 100 == 2, 60, "a write with a replica down")
         wait_until(lambda: node.ask("GET", "/v1/hints").json().get("hints", 0) > 0, 60, "a hint is stored")
@@ -86,6 +89,7 @@ class EncryptionTest(unittest.TestCase):
         self.ouro("encryption", "rewrite", "n1", "--node", f"127.0.0.1:{node.port}")
         directories = [pathlib.Path(member["data_dir"]) for member in demo.state()["members"]]
         demo.stop()
+        self.assertTrue((directories[0] / "strong").is_dir())
         self.assertEqual([leaks(directory) for directory in directories], [[], [], []])
 
     def test_a_wrong_or_missing_key_changes_nothing(self):

@@ -9,7 +9,7 @@
 namespace ouro::node {
 namespace {
 
-constexpr std::array database_directories{"meta", "data"};
+constexpr std::array database_directories{"meta", "data", "strong"};
 
 Error key_in_use(MasterKeyId id, const std::string& use) {
   return {ErrorCode::denied,

@@ -17,7 +17,7 @@ namespace ouro::node {
 Status check_node_keys(FileSystem& disk, const std::string& directory, const Keyring& keyring);
 
 struct NodeFile {
-  std::string database;  ///< "meta" or "data".
+  std::string database;  ///< "meta", "data" or "strong".
   engine::StoredFile file;
 };
 /// The files of all databases in `directory`. `disk` must show the ciphertext.

@@ -20,7 +20,7 @@ import urllib.parse
 import cluster
 from cluster import run_ouro
 
-FAILED, UNAVAILABLE = 1, 5
+FAILED, CONFLICT, UNAVAILABLE = 1, 4, 5
 KEYS = [b".", b"..", b"../cities/porto", b"a//b/", b"a+b c", b"%2e%2e", b"?key=x#y", b"-v", b"007",
         b"\x1b[2J\n\t", b"\xff\xfe", b"\0", b" ", b"k" * 4096]
 PIECES = [b"a", b" ", b",", b";", b'"', b"\\", b"\r", b"\n", b"\r\n", b"\t", b"\0", b"\x1b]0;x\x07",
@@ -231,12 +231,33 @@ class Tools(cluster.ClusterTest):
         self.assertEqual(self.node.get("version", "files").body, pathlib.Path("/proc/version").read_bytes())
         self.assertIn(b"more than", self.ouro("put", "files", "k", "@/dev/zero", expect=2).stderr)
 
-    def test_an_edit_that_is_rejected_is_kept_in_a_file(self):
-        self.configure("small", value_max=2)
-        message = self.ouro("edit", "small", "k", expect=FAILED, **self.editor('printf mine >"$1"')).stderr.decode()
-        draft = pathlib.Path(re.search(r"saved in (\S+)", message)[1])
-        self.addCleanup(draft.unlink)
-        self.assertEqual(draft.read_text(), "mine")
+    def test_a_snapshot_of_a_strong_bucket_is_imported_without_its_leased_keys(self):
+        self.configure("cut", conflict="strong", shards=2)
+        self.configure("cut-copy", conflict="strong", ttl=3600)
+        stored = self.fill("cut", random.Random(1))
+        lease = self.node.ask("POST", "/v1/leases/cut", '{"ttl":600}').json()["lease"]
+        self.assertEqual(self.node.put("leased", b"v", bucket="cut", Ouro_Lease=lease).status, 201)
+        lines = self.ouro("export", "cut", "--snapshot").stdout
+        self.assertIn(b"1 skipped as leased", self.ouro("import", "-", "--bucket", "cut-copy", stdin=lines).stderr)
+        for key, values in stored.items():
+            self.assert_same(self.values("cut-copy", key), values)
+        self.assertEqual(self.node.get("leased", "cut-copy").status, 404)
+        self.ouro("export", "ordinary", "--snapshot", expect=FAILED)
+
+    def test_an_edit_of_a_strong_bucket_is_conditional(self):
+        self.configure("guarded", conflict="strong")
+        lease = self.node.ask("POST", "/v1/leases/guarded", '{"ttl":600}').json()["lease"]
+        self.node.put("k", b"v", bucket="guarded", Ouro_Lease=lease, Ouro_Meta_By="Ana")
+        self.ouro("edit", "guarded", "k", **self.editor('printf x >>"$1"'))
+        answer = self.node.get("k", "guarded")
+        self.assertEqual((answer.body, answer.headers["ouro-lease"], answer.headers["ouro-meta-by"]),
+                         (b"vx", lease, "Ana"))
+        for key in ("k", "absent"):
+            rival = self.editor(f'printf mine >"$1"; "{cluster.OURO}" put guarded {key} theirs')
+            message = self.ouro("edit", "guarded", key, expect=CONFLICT, **rival).stderr.decode()
+            draft = pathlib.Path(re.search(r"saved in (\S+)", message)[1])
+            self.addCleanup(draft.unlink)
+            self.assertEqual((self.node.get(key, "guarded").body, draft.read_text()), (b"theirs", "mine"))
 
 
 if __name__ == "__main__":

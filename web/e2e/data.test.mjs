@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { Demo, openBrowser } from './cluster.mjs';
+import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
 
 let demo, browser, page;
 
@@ -59,7 +59,7 @@ describe('the data browser', () => {
       assert.equal((await operate('get', bystander)).value, 'stays');
     });
 
-  for (const conflict of ['siblings', 'lww'])
+  for (const conflict of ['siblings', 'strong'])
     it(`keeps numbers, line endings, metadata and expiry in an edit (${conflict})`, async () => {
       await json('PUT', `/v1/buckets/${conflict}`, { conflict, ttl: 600 });
       const value = '{"id":12345678901234567890,\r\n"price":1.10}';
@@ -76,4 +76,29 @@ describe('the data browser', () => {
         assert.ok(ttl ? Math.abs(Date.parse(now.expires) - Date.parse(old.expires)) < 60_000 : !now.expires, now.expires);
       }
     });
+
+  it('does not overwrite a concurrent write to a strong bucket', async () => {
+    await json('PUT', '/v1/buckets/guarded', { conflict: 'strong' });
+    const name = { bucket: 'guarded', key: 'k' };
+    await operate('put', name, { value: 'first' });
+    await show(name);
+    await append(' mine');
+    await operate('put', name, { value: 'theirs' });
+    await press('Save');
+    await page.getByText('the key has changed').waitFor();
+    assert.deepEqual([(await operate('get', name)).value, await editor().inputValue()], ['theirs', 'first mine']);
+  });
+
+  it('shows the shards, leaders, lock holders and waiters of a strong bucket', async () => {
+    await json('PUT', '/v1/buckets/jobs', { conflict: 'strong', shards: 2 });
+    const lease = async () => (await json('POST', '/v1/leases/jobs', { ttl: 600 })).lease;
+    const holder = await json('POST', '/v1/locks/jobs/nightly', { lease: await lease() });
+    await json('POST', '/v1/locks/jobs/nightly', { lease: await lease(), wait: 1 });
+    await show({ bucket: 'jobs' });
+    const cells = (table) => page.getByRole('group', { name: table }).locator('tbody td').allInnerTexts();
+    await until(async () => (await cells('Locks of jobs')).length > 0, 'the lock is listed');
+    assert.deepEqual((await cells('Locks of jobs')).map((cell) => cell.trim()), [holder.lease, holder.token, '1']);
+    await until(async () => (await page.getByRole('group', { name: 'Shards of jobs' }).locator('b').allInnerTexts()).join() === 'n1,n1', 'both leaders are shown');
+    assert.deepEqual(await seriousBarriers(page), []);
+  });
 });

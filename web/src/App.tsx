@@ -27,7 +27,7 @@ const views: Record<string, { name: string; view: FunctionComponent; verbs: Verb
   nodes: { name: 'Nodes', view: Nodes, verbs: ['monitor'] },
   transfers: { name: 'Transfers', view: Transfers, verbs: ['monitor'] },
   plan: { name: 'Plan', view: Plan, verbs: ['cluster'] },
-  data: { name: 'Data', view: Data, verbs: ['read', 'list', 'bucket_admin', 'monitor'] },
+  data: { name: 'Data', view: Data, verbs: ['read', 'list', 'lock', 'bucket_admin', 'monitor'] },
   activity: { name: 'Activity', view: Activity, verbs: ['monitor'] },
   metrics: { name: 'Metrics', view: Metrics, verbs: ['monitor'] },
   access: { name: 'Access', view: Access, verbs: ['auth'] },

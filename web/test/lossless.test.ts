@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { answerWith, keyPath } from '../src/api/client';
-import { readExactly, write, type Found } from '../src/api/values';
+import { readExactly, remove, write, type Found } from '../src/api/values';
 import { decodeMeta, encodeMeta, fromBase64, keyText, toBase64, utf8, type Meta } from '../src/model/bytes';
 import { editableText, indented } from '../src/model/value';
 
@@ -10,11 +10,11 @@ const name = { bucket: 'b', key: 'k' };
 const found = (context: string): Found => ({ context, replicas: '', versions: [{ etag: 'e1', type: '', modified: '', expires: '', bytes: utf8(''), size: 0 }] });
 
 /** Answers every batch with `result`, and collects the requests. */
-function node(result: object) {
+function node(result: object, status = 200) {
   const requests: RequestInit[] = [];
   answerWith(async (_, init) => {
     requests.push(init!);
-    return { ok: true, status: 200, headers: { get: () => 'Thu, 01 Jan 2026 00:00:00 GMT' }, json: async () => ({ results: [result] }) } as unknown as Response;
+    return { ok: status < 300, status, headers: { get: () => 'Thu, 01 Jan 2026 00:00:00 GMT' }, json: async () => ({ results: [result] }) } as unknown as Response;
   });
   return requests;
 }
@@ -60,4 +60,13 @@ it('an edit keeps a value permanent and binary metadata intact, and drops the di
 it('a value that has been replaced is not edited', async () => {
   node({ status: 200, etag: 'e2', value: 'v' });
   await expect(readExactly(name, 'e1')).rejects.toThrow('has changed');
+});
+
+it('writes to a strong bucket are conditional and keep the lease', async () => {
+  const requests = node({}, 412);
+  await expect(write(name, found(''), utf8('new'), { type: utf8('a/b'), meta: [['by', utf8('Ana')]], deadline: Infinity, lease: 'L' })).rejects.toThrow('has changed');
+  await expect(remove(name, found(''))).rejects.toThrow('has changed');
+  const [put, del] = requests.map(({ headers }) => headers as Headers);
+  expect(['If-Match', 'Ouro-Lease', 'Ouro-TTL', 'Ouro-Meta-by'].map((header) => put.get(header))).toEqual(['"e1"', 'L', '0', 'Ana']);
+  expect(del.get('If-Match')).toBe('"e1"');
 });

@@ -45,6 +45,19 @@ it('a 401 replaces the page with the sign-in form', async () => {
   await vi.waitFor(() => expect(texts('h1')).toEqual(['Sign in']));
 });
 
+it('a strong bucket shows its leaders, lock holders and waiters', async () => {
+  answerWith(async () => Response.json({
+    buckets: [{ name: 's', conflict: 'strong' }],
+    shards: [{ shard: 0, state: 'ok', leader: 'n2', term: 3, voters: ['n1', 'n2'], learners: ['n4'], bytes: null, prepared: 0 }],
+    locks: [{ name: 'job', lease: 'L1', token: 'T1', waiters: 2, user: 'bob' }],
+  }));
+  signedIn({ bucket: 's', verbs: ['lock'] });
+  place.value = { view: 'data', query: { bucket: 's' } };
+  render(<App />, root);
+  await vi.waitFor(() => expect(texts('[aria-label="Locks of s"] tbody tr > *')).toEqual(['job', 'bob L1', 'T1', '2']));
+  await vi.waitFor(() => expect(texts('[aria-label="Shards of s"] tbody tr > *').slice(0, 5)).toEqual(['0', 'ok', 'n2', 'n1, n2, n4 (learner)', '3']));
+});
+
 it('events are parsed however the stream is cut', () => {
   const text = 'retry: 2000\n\n: ping\n\nid: 7\r\nevent: patch\r\ndata: {"a":\ndata: "\u2028"}\n\nevent: bye\ndata:\n\nevent: cut';
   for (const pieces of [[text], [...text]]) {

@@ -71,7 +71,7 @@ class Draft {
 class KeyRevision {
  public:
   KeyRevision(client::Client& client, const EditArguments& arguments)
-      : arguments_(arguments), batches_(client, arguments.reach) {}
+      : client_(client), arguments_(arguments), batches_(client, arguments.reach) {}
 
   /// Returns an exit code. A key that does not exist has no values.
   int read(bool may_be_absent) {
@@ -99,20 +99,55 @@ class KeyRevision {
       say_error("the value has expired in the meantime, so nothing was stored", "");
       return conflict;
     }
-    const std::string context = found_.value("context", ""), once = new_idempotency_key();
+    // Only strong buckets respond without a context.
+    const int code = found_.contains("context") ? write_with_context(value) : write_if_same(value);
+    if (code == done) say("stored");
+    return code;
+  }
+
+ private:
+  int write_with_context(const StoredValue& value) {
+    const std::string context = found_.at("context"), once = new_idempotency_key();
     const std::optional<Json> result = batches_.run_one(
         put_operation({arguments_.bucket, arguments_.key, context, once, unix_time_ms()}, value),
         true);
     if (!result) return batches_.exit_code();
     const client::Answer answer = answer_of_result(*result);
     if (!answer.ok()) return tell_failure(answer, true);
-    say("stored");
     if (result->contains("siblings"))
       say("warning: the key was written concurrently and now has siblings; see ouro resolve");
     return done;
   }
 
- private:
+  int write_if_same(const StoredValue& value) {
+    Request request{"PUT", client::key_target(arguments_.bucket, arguments_.key, {}), value.bytes};
+    auto& fields = request.fields;
+    if (values_.empty())
+      fields.emplace_back("If-None-Match", "*");
+    else
+      fields.emplace_back("If-Match", '"' + found_.value("etag", "") + '"');
+    if (found_.contains("lease")) fields.emplace_back("Ouro-Lease", found_.value("lease", ""));
+    if (!value.content_type.empty()) fields.emplace_back("Content-Type", value.content_type);
+    if (const std::optional<std::uint64_t> ttl = ttl_to_write(value, unix_time_ms()))
+      fields.emplace_back("Ouro-TTL", std::to_string(*ttl));
+    for (const api::MetaItem& item : api::read_meta(value.meta))
+      fields.emplace_back("Ouro-Meta-" + std::string(item.name), item.value);
+    for (const auto& [name, text] : fields) {
+      const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
+      if (api::trimmed(text) == text && std::ranges::none_of(text, is_control)) continue;
+      say_error(escaped(name) + " cannot be sent unchanged as a header, so nothing was stored",
+                "change this key with ouro txn");
+      return failed;
+    }
+    const Result<client::Answer> answer = ask(client_, arguments_.reach, request);
+    if (answer && answer->code == "precondition_failed") {
+      say_error("the key was changed while you edited it, so nothing was stored", "edit it again");
+      return conflict;
+    }
+    return answer && answer->ok() ? done : tell_failure(answer, true);
+  }
+
+  client::Client& client_;
   const EditArguments& arguments_;
   BatchClient batches_;
   Json found_;

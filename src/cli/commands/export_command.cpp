@@ -21,7 +21,7 @@ struct ExportArguments : ScanArguments {
   std::string file = "-";
 };
 
-/// Writes the line of each listed key. A listing has neither siblings nor metadata, so
+/// Writes the line of each listed key. An ordinary listing has neither siblings nor metadata, so
 /// its keys are read again in batches.
 class BucketExporter {
  public:
@@ -33,6 +33,7 @@ class BucketExporter {
 
   /// Both return false after reporting a failure.
   bool add(const Json& item) {
+    if (arguments_.snapshot) return write(item, item);
     items_.push_back(item);
     listed_bytes_ += item.value("size", std::size_t{0});
     return (items_.size() < client_batch_operations && listed_bytes_ < client_batch_bytes) ||
@@ -119,7 +120,7 @@ int run_export(const ExportArguments& arguments) {
   std::uint64_t written = 0;
   {
     BucketExporter exporter(arguments, *client, **file);
-    const int listed = for_each_key(arguments, false,
+    const int listed = for_each_key(arguments, arguments.snapshot,
                                     [&exporter](const Json& item) { return exporter.add(item); });
     if (listed == done) exporter.flush();
     if (exporter.exit_code() != done) return exporter.exit_code();
@@ -137,12 +138,15 @@ int run_export(const ExportArguments& arguments) {
 void add_export(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<ExportArguments>();
   CLI::App& command = add_command(app, "export", "Export a bucket as newline-delimited JSON",
-                                  "  ouro export cities --file cities.ndjson");
+                                  "  ouro export cities --file cities.ndjson\n"
+                                  "  ouro export accounts --snapshot --file accounts.ndjson");
   add_range(command, *arguments);
   command
       .add_option("--file", arguments->file,
                   "Output file, replaced only if the export succeeds; - for standard output")
       ->capture_default_str();
+  command.add_flag("--snapshot", arguments->snapshot, "Export a strong bucket as of one instant")
+      ->excludes("--partial");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_export(*arguments); });
 }

@@ -15,6 +15,7 @@ struct ScanArguments {
   std::string bucket, prefix, start, end;
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
+  bool snapshot = false;  ///< All pages show one cut of a strong bucket.
 };
 /// BUCKET, --prefix, --start, --end, --limit.
 void add_range(CLI::App& command, ScanArguments& arguments);

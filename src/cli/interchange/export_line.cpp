@@ -16,7 +16,7 @@ using Document = nlohmann::ordered_json;
 
 void copy_value_fields(const Document& from, Document& to) {
   for (const char* const name : {"value", "value_base64", "content_type", "content_type_base64",
-                                 "expires", "meta", "meta_base64"})
+                                 "expires", "meta", "meta_base64", "lease"})
     if (from.contains(name)) to[name] = from.at(name);
   // Without this, a bucket with a TTL would apply it to the imported value.
   if (!from.contains("expires")) to["ttl"] = 0;

@@ -11,7 +11,7 @@
 namespace ouro::cli {
 
 /// The line for a key, without its line feed. `item` is the key's entry in a listing. `result` is
-/// a batch result of status 200 or 300.
+/// a batch result of status 200 or 300, or the entry of a snapshot listing with values.
 std::string export_line(const std::string& bucket, const nlohmann::ordered_json& item,
                         const nlohmann::ordered_json& result);
 

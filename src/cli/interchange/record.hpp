@@ -33,7 +33,7 @@ struct ImportRecord {
   std::string bucket;
   std::string key;
   std::vector<StoredValue> values;  ///< At least one. Siblings are ordered newest first.
-  bool leased = false;              ///< The key was attached to an etcd lease.
+  bool leased = false;              ///< The key was attached to a lease of a strong bucket.
 };
 
 enum class ImportFormat : std::uint8_t { detect, json, csv, consul, etcd };

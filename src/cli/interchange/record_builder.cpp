@@ -24,7 +24,8 @@ constexpr std::size_t import_warnings_max = 50;
 /// The fields of a record, then those that `ouro scan --json` adds and that describe no content.
 constexpr auto record_field_names = std::to_array<std::string_view>(
     {"bucket", "key", "key_base64", "value", "value_base64", "content_type", "content_type_base64",
-     "meta", "meta_base64", "expires", "ttl", "siblings", "etag", "size", "last_modified"});
+     "meta", "meta_base64", "expires", "ttl", "siblings", "lease", "etag", "size",
+     "last_modified"});
 
 Error field_error(std::uint64_t line, const InputField& field, std::string_view problem) {
   return line_error(line, fmt::format("field {} {}", quoted_excerpt(field.name), problem));
@@ -298,6 +299,8 @@ Result<ImportRecord> RecordBuilder::build(InputObject object) {
   if (const Status names = check_field_names(object); !names) return names.error();
   if (const InputField* const siblings = given_field(object, "siblings"))
     if (const Status read = read_siblings(*siblings, *record); !read) return read.error();
+  const InputField* const lease = given_field(object, "lease");
+  record->leased = lease != nullptr && !lease->text.empty();
   return record;
 }
 

@@ -1,6 +1,6 @@
 // Reading and writing one key.
 
-import { bytesOf, decodeMeta, encodeMeta, exactText, fromBase64, toBase64, utf8, type Bytes, type Meta } from '../model/bytes';
+import { byteString, bytesOf, decodeMeta, encodeMeta, exactText, fromBase64, toBase64, utf8, type Bytes, type Meta } from '../model/bytes';
 import { keyPath, Problem, problemFrom, problemOf, send } from './client';
 import type { KeyName, Sibling } from './types';
 
@@ -17,7 +17,7 @@ export interface Version {
 
 export interface Found {
   versions: Version[];
-  /** Sent with a write, it says what that replaces. */
+  /** Sent with a write, it says what that replaces. Strong buckets have none. */
   context: string;
   replicas: string;
 }
@@ -28,6 +28,7 @@ export interface Attributes {
   meta: Meta;
   /** When the value expires, on the scale of Date.now(); Infinity: never. Absent: the bucket's TTL applies. */
   deadline?: number;
+  lease?: string;
 }
 
 export const shown_max = 64 * 1024;
@@ -92,6 +93,7 @@ export async function readExactly(name: KeyName, etag: string): Promise<Attribut
     meta: value.meta_base64 ? decodeMeta(fromBase64(value.meta_base64)) : Object.entries(value.meta ?? {}).map(([item, text]) => [item, utf8(text)]),
     // Measured by the node's clock, because the browser's may be wrong.
     deadline: value.expires ? Date.now() + Date.parse(value.expires) - date : Infinity,
+    lease: value.lease,
   };
 }
 
@@ -101,9 +103,34 @@ function ttlOf({ deadline }: Attributes): number | undefined {
   return deadline === Infinity ? 0 : Math.ceil((deadline - Date.now()) / 1000);
 }
 
+/** A strong bucket takes the write only if the key is still as it was found. */
+async function sendIfUnchanged(name: KeyName, { versions }: Found, init: RequestInit, headers = new Headers()): Promise<void> {
+  if (versions.length) headers.set('If-Match', `"${versions[0].etag}"`);
+  else headers.set('If-None-Match', '*');
+  const response = await send(keyPath('/v1/kv', name), { ...init, headers });
+  if (response.status === 412) throw changed();
+  if (!response.ok) throw await problemOf(response);
+}
+
+function headersOf(attributes: Attributes): Headers {
+  const fields: [string, string][] = attributes.meta.map(([item, value]) => [`Ouro-Meta-${item}`, byteString(value)]);
+  const ttl = ttlOf(attributes);
+  fields.push(['Content-Type', byteString(attributes.type)]);
+  if (ttl !== undefined) fields.push(['Ouro-TTL', String(ttl)]);
+  if (attributes.lease) fields.push(['Ouro-Lease', attributes.lease]);
+  const headers = new Headers();
+  for (const [header, value] of fields) {
+    if (headers.has(header) || /[^\t -~\x80-\xff]|^[ \t]|[ \t]$/.test(value))
+      throw new Problem(400, 'bad_meta', `${header} cannot be sent unchanged as a header, so nothing was written`);
+    headers.set(header, value);
+  }
+  return headers;
+}
+
 /** Replaces what was found. A stored digest is dropped, because it may describe other bytes. */
 export async function write(name: KeyName, found: Found, bytes: Bytes, given: Attributes): Promise<void> {
   const attributes = { ...given, meta: given.meta.filter(([item]) => !item.startsWith(':')) };
+  if (!found.context) return sendIfUnchanged(name, found, { method: 'PUT', body: bytes }, headersOf(attributes));
   const type = exactText(attributes.type);
   const meta = Object.fromEntries(attributes.meta.map(([item, value]) => [item, exactText(value)]));
   const plain = Object.entries(meta).filter(([item, text]) => text !== null && /^[\w!#$%&'*+.^`|~-]+$/.test(item)).length === attributes.meta.length;
@@ -118,6 +145,7 @@ export async function write(name: KeyName, found: Found, bytes: Bytes, given: At
 
 /** Deletes what was found, and nothing that was written since. */
 export async function remove(name: KeyName, found: Found): Promise<void> {
+  if (!found.context) return sendIfUnchanged(name, found, { method: 'DELETE' });
   const response = await send(keyPath('/v1/kv', name), { method: 'DELETE', headers: { 'Ouro-Context': found.context } });
   if (!response.ok) throw await problemOf(response);
 }

@@ -10,6 +10,7 @@ import { useAsked, type Asked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table } from '../parts/basic';
 import { go, href, place } from '../router';
 import { identity, may, mayKey } from '../session';
+import { StrongBucket } from './StrongBucket';
 import { Value } from './Value';
 
 const page = 100;
@@ -123,6 +124,7 @@ function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: st
 export function Data() {
   const { bucket = '', prefix: typed, key, key_base64 } = place.value.query;
   const configured = useAsked<BucketList>('/v1/buckets', 10_000);
+  const strong = configured.data?.buckets.some(({ name, conflict }) => name === bucket && conflict === 'strong');
   const prefixes = listablePrefixes(bucket);
   const prefix = typed ?? prefixes[0] ?? '';
   const isBase64 = /^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}[A-Za-z\d+/=]=|[A-Za-z\d+/]{4})$/.test(key_base64 ?? '');
@@ -143,6 +145,7 @@ export function Data() {
       </div>
       {name && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
       {name ? <Value key={JSON.stringify(name)} name={name} />
+        : strong ? <StrongBucket key={bucket} bucket={bucket} />
         : may('read') && <p class="quiet">Select a key to see its value.</p>}
     </div>
   );

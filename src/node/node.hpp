@@ -30,6 +30,12 @@
 #include <string>
 #include <vector>
 
+namespace ouro::strong {
+class Admin;
+struct Report;
+class Service;
+}  // namespace ouro::strong
+
 namespace ouro {
 class Keyring;
 }  // namespace ouro
@@ -162,6 +168,10 @@ class Node {
   kv::Lister& lister(std::size_t loop);
   kv::BackupSource& backup_source(std::size_t loop);
   kv::Watcher& watcher(std::size_t loop);
+  strong::Service& strong(std::size_t loop);
+  strong::Admin& strong_admin(std::size_t loop);
+  /// Any thread.
+  strong::Report shard_report() const;
 
  private:
   class Impl;

@@ -42,4 +42,5 @@ suites += {'api': [
     'used_buckets_test.cpp',
     'tls_faults_test.cpp',
     'access_test.cpp',
+    'strong_requests_test.cpp',
   ), [api, sim, json]]}

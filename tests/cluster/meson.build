@@ -28,4 +28,5 @@ suites += {'cluster': [
     'bucket_quorums_test.cpp',
     'apply_node_keys_test.cpp',
     'apply_access_test.cpp',
+    'apply_strong_test.cpp',
   ), [cluster, sim]]}

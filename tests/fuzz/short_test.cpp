@@ -8,6 +8,7 @@
 #include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
 #include "net/tls/certificate_authority.hpp"
+#include "strong/model/encoding.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -29,6 +30,8 @@ int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
 int fuzz_tls(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_messages(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
 }
 
 namespace ouro::short_test {
@@ -117,6 +120,17 @@ TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing
   play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
 }
 
+TEST_CASE("damaged requests to strong buckets are rejected or stay within the limits") {
+  const std::string txn =
+      R"({"fence":{"lock":"job","token":"0000100000000002"},"compare":[{"key":"a","op":">=",)"
+      R"("number":5}],"then":[{"op":"add","key":"a","by":-5},{"op":"put","key_base64":"Yg==",)"
+      R"("value":"x","ttl":9,"meta":{"by":"y"}}],"else":[{"op":"get","key":"a"}]})";
+  play(fuzz_strong_request,
+       {txn, R"({"ttl":10})", R"({"lease":"0000100000000001","wait":5})",
+        "lock=job;token=0000100000000002", R"(W/"0000100000000001", *)"},
+       3'000);
+}
+
 TEST_CASE("damaged tokens, roles and users are refused, or fit the metadata log") {
   const std::string grants =
       R"("grants":[{"bucket":"b","prefix":"t1/","verbs":["read","list"]},{"verbs":["metrics"]}])";
@@ -145,6 +159,22 @@ TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
   ping.target = NodeId(1);
   for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
   play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
+}
+
+TEST_CASE("damaged messages and rows of strong buckets are refused or read") {
+  using Kind = strong::Operation::Kind;
+  const strong::Txn txn{.compare = {{"a"}},
+                        .then = {{Kind::put, "a/b"}, {Kind::add, "c"}},
+                        .otherwise = {{Kind::append, "d"}, {Kind::get, "d"}},
+                        .idempotency_key = "once"};
+  const strong::Part part{1, 2, {{"key"}}, "receipt"};
+  const strong::TxnResult result{true, {true}, {{Kind::get, true}}};
+  play(fuzz_strong_messages,
+       {std::string(strong::encode_shard_request(strong::TxnCall{txn}).view()),
+        std::string(strong::encode_shard_request(strong::ResolveCall{{}, part}).view()),
+        std::string(strong::encode_shard_response(result).view()),
+        strong::to_bytes(strong::DecisionRow{{}, {part}})},
+       3'000);
 }
 
 }  // namespace

@@ -43,4 +43,7 @@ suites += {'node': [
     'access_sim_test.cpp',
     'backup_read_test.cpp',
     'encryption_test.cpp',
-  ), [sim_cluster, json]]}
+    'consistency_scenarios_test.cpp',
+    'consistency_sim_test.cpp',
+    'sim_transport.cpp',
+  ), [sim_cluster, campaign, json]]}

@@ -9,6 +9,7 @@
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
 #include "runtime/resources.hpp"
+#include "strong/report.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -41,7 +42,8 @@ struct Instruments {
   /// What the node has found wrong with itself. Any thread; may be empty.
   std::function<std::vector<NodeFault>()> faults{};
   bool https = false;  ///< This node serves TLS to clients.
-  std::function<StorageReport()> storage = [] { return StorageReport(); };  ///< Any thread.
+  std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
+  std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
 };
 

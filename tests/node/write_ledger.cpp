@@ -83,6 +83,8 @@ bool WriteLedger::remove(NodeId machine, Entry& entry) {
   entry.expected = removed ? Expected::absent : Expected::either;
   entry.copies = removed ? removed->primaries : 0;
   entry.replicated = false;
+  // A delete whose coordinator never saw the write keeps no record of its idempotency key.
+  if (removed && !removed->existed) entry.idempotent = false;
   return removed.has_value();
 }
 

@@ -14,8 +14,7 @@ namespace ouro::bench {
 /// What a workload makes of one operation.
 struct Form {
   std::string value;
-  unsigned batch = 1;      ///< Keys that one update writes at once, from its own on.
-  std::string token = {};  ///< For a server that requires one.
+  unsigned batch = 1;  ///< Keys that one update writes at once, from its own on.
 };
 
 /// Ouro's POST /v1/batch; other operations as HttpSession.

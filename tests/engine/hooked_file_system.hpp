@@ -22,15 +22,9 @@ class HookedFileSystem final : public FileSystem {
     hook_ = std::move(hook);
   }
 
-  /// Every file that is created from now on is replaced by what `wrap` makes of it.
-  using Wrap = std::function<std::unique_ptr<WritableFile>(std::unique_ptr<WritableFile>)>;
-  void wrap_created(Wrap wrap) { wrap_ = std::move(wrap); }
-
   Result<std::unique_ptr<WritableFile>> create(const std::string& path) override {
     if (hook_ && path.find(part_) != std::string::npos) std::exchange(hook_, nullptr)();
-    auto file = files_.create(path);
-    if (file && wrap_) return wrap_(std::move(*file));
-    return file;
+    return files_.create(path);
   }
   Result<std::unique_ptr<RandomFile>> open(const std::string& path) override {
     return files_.open(path);
@@ -68,7 +62,6 @@ class HookedFileSystem final : public FileSystem {
   FileSystem& files_;
   std::string part_;
   std::function<void()> hook_;
-  Wrap wrap_;
 };
 
 }  // namespace ouro::engine

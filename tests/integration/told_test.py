@@ -61,8 +61,6 @@ class Told(unittest.TestCase):
 
     def problem(self, words):
         path = []
-        if "--" in words:  # what follows is another program's
-            del words[words.index("--"):]
         while words and words[0] in self.command(*path).below:
             path.append(words.pop(0))
         command = self.command(*path)
@@ -71,7 +69,7 @@ class Told(unittest.TestCase):
         given, arguments = set(), 0
         while words:
             word = words.pop(0)
-            if not word.startswith("-") or word == "-" or word[1:].isdigit():
+            if not word.startswith("-") or word == "-":
                 arguments += 1
                 continue
             name, _, value = word.partition("=")

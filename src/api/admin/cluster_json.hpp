@@ -22,8 +22,7 @@ struct ClusterLook {
   raft::GroupStatus group;
   NodeId self{};
   Instant now;
-  WallTime wall = 0;   ///< The same moment.
-  bool https = false;  ///< The scheme of members' URLs.
+  WallTime wall = 0;  ///< The same moment.
 };
 
 /// Members, the metadata group, what is staged, the running change and the newest of the audit.

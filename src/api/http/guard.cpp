@@ -10,8 +10,7 @@ namespace ouro::api {
 namespace {
 
 bool is_for_data(std::string_view target) {
-  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch") ||
-         target.starts_with("/v1/txn/");
+  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch");
 }
 
 }  // namespace

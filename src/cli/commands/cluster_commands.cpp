@@ -54,15 +54,14 @@ std::string hint_for(const client::Answer& answer) {
   if (answer.code == "stale") return "review the current plan with ouro cluster plan";
   if (answer.code == "busy") return "check the running change with ouro cluster status";
   if (answer.code == "no_leader") return "check the nodes with ouro cluster status, then retry";
-  return access_hint(answer);
+  return "";
 }
 
 int fail(const Result<client::Answer>& answer, bool writes) {
   const int code = exit_code_of(answer, writes);
   if (!answer)
-    say_error(answer.error().message, code == indeterminate
-                                          ? "the outcome is unknown: check ouro cluster status"
-                                          : access_hint(answer));
+    say_error(answer.error().message,
+              code == indeterminate ? "the outcome is unknown: check ouro cluster status" : "");
   else
     say_error(
         answer->detail.empty() ? "the node returned an error without details" : answer->detail,
@@ -253,26 +252,24 @@ ClusterRequest request_of(const ClusterCommand& command) {
   }
 }
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
-                      std::string curl) {
-  std::string line = std::move(curl);
+std::string curl_line(const ClusterRequest& request, const client::Endpoint& node) {
+  std::string line = "curl -sS";
   if (request.posts())
     line += " -H 'Content-Type: application/json' --data-binary " + shell_quoted(request.body);
-  return line + " " + curl_url(node, request.target);
+  return line + " " + shell_quoted(node.url() + request.target);
 }
 
 int run_cluster_command(const ClusterCommand& command) {
-  const Result<Connection> connection = connect(command.nodes, command.connection);
-  if (!connection) {
-    say_error(connection.error().message, "");
+  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(command.nodes);
+  if (!nodes) {
+    say_error(nodes.error().message, "");
     return wrong_usage;
   }
   if (command.curl) {
-    fmt::print("{}\n", curl_line(request_of(command), connection->nodes.front(),
-                                 curl_command(*connection)));
+    fmt::print("{}\n", curl_line(request_of(command), nodes->front()));
     return done;
   }
-  client::Client client(connection->nodes, connection->credentials);
+  client::Client client(*std::move(nodes));
   return run(command, client);
 }
 

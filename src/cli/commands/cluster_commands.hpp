@@ -20,7 +20,6 @@ struct ClusterRequest {
 };
 ClusterRequest request_of(const ClusterCommand& command);
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
-                      std::string curl = "curl -sS");
+std::string curl_line(const ClusterRequest& request, const client::Endpoint& node);
 
 }  // namespace ouro::cli

@@ -16,11 +16,10 @@
 namespace ouro::kv {
 namespace {
 
-Result<PageKey> page_key_of(std::string_view data_key, std::string_view record, bool values,
-                            bool whole = false) {
+Result<PageKey> page_key_of(std::string_view data_key, std::string_view record, bool values) {
   Result<Object> object = decode_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
-  return page_key(data_key, std::move(*object), values, whole);
+  return page_key(data_key, std::move(*object), values);
 }
 
 std::size_t size_of(const PageKey& key) {
@@ -79,7 +78,7 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
         }
         visited += rows->key().size() + rows->value().size();
         if (!wanted(rows->key())) continue;
-        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values, order.whole);
+        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values);
         if (!key) return key.error();
         ++keys;
         bytes += size_of(*key);

@@ -130,8 +130,7 @@ class Rules {
     for (const NodeFault& fault : node.faults) {
       if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
       // A node with a corrupt file stays ready, but some of its reads fail.
-      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt" ||
-                            fault.code == "certificate_expired";
+      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt";
       const Severity lasting = critical ? Severity::critical : Severity::warning;
       say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
           fault.fix);

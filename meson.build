@@ -50,6 +50,9 @@ zlib = dependency('zlib', default_options: wrapped)
 zstd = dependency('libzstd', default_options: wrapped)
 # No wrap: who builds without a package manager still wants its system's security updates.
 libcrypto = dependency('libcrypto', version: '>=3.0')
+libssl = dependency('libssl', version: '>=3.0')
+curl = dependency('libcurl', version: '>=7.87')
+expat = dependency('expat', version: '>=2.4')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
 allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
 here = include_directories('.', 'src')
@@ -71,9 +74,9 @@ ouro = executable('ouro', 'src/cli/main.cpp', dependencies: [allocator, cli, fmt
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default
   manual = ['ouro.1']
-  foreach command : ['api', 'bench', 'bucket', 'cluster', 'completion', 'config', 'debug', 'del', 'demo', 'doctor', 'edit',
-      'engine', 'export', 'get', 'help', 'hints', 'import', 'man', 'node', 'put', 'repair', 'resolve', 'ring', 'scan',
-      'serve', 'top', 'transfers', 'version', 'watch']
+  foreach command : ['api', 'backup', 'bench', 'bucket', 'cluster', 'completion', 'config', 'debug', 'del', 'demo', 'doctor', 'edit',
+      'encryption', 'engine', 'export', 'get', 'help', 'hints', 'import', 'man', 'node', 'put', 'repair', 'resolve', 'ring', 'scan',
+      'security', 'serve', 'top', 'transfers', 'version', 'watch']
     manual += 'ouro-' + command + '.1'
   endforeach
   custom_target('manual', output: manual, command: [ouro, 'man', '--into', '@OUTDIR@'], install: true,

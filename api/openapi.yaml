@@ -17,17 +17,23 @@ info:
     In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
     Repr-Digest. A header that would change the meaning of a request, such as If-Match or Idempotency-Key, is rejected with
     400 by operations that cannot obey it.
+
+    A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
+    the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://localhost:7070
-security: []
+security: [{ token: [] }, { certificate: [] }, {}]
 tags:
   - { name: values, description: Operations on one key. }
   - { name: scans, description: "Scans, batches and watches." }
+  - { name: strong, description: "Transactions, leases, locks and shards. Buckets without conflict=strong reject them with 400 cas_needs_strong." }
   - { name: buckets, description: Bucket properties. }
   - { name: ring, description: Data placement. }
   - { name: cluster, description: "Membership and topology changes." }
   - { name: repair, description: Hinted handoff and anti-entropy. }
+  - { name: auth, description: "Users, roles and tokens." }
+  - { name: backup, description: What ouro backup reads and writes. }
   - { name: node, description: "Health, statistics and configuration." }
 
 # Removed from the served document.
@@ -94,7 +100,11 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" }, description: "Seconds until the value expires; 0 means never." }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
+        - { name: Ouro-Lease, in: header, schema: { type: string }, description: "Strong buckets: attaches the key to this lease. A PUT without it detaches the key." }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" }, description: "Seconds until the value expires; 0 means never." }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
@@ -120,9 +130,28 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
       responses:
         "204": { description: Deleted., headers: *answer }
         "404": { $ref: "#/components/responses/NoValue" }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: add_to_number
+      tags: [strong]
+      summary: Add to a number atomically
+      description: The value is a decimal 64-bit signed integer, and an absent key counts as 0. Otherwise 409 not_a_number or overflow.
+      parameters:
+        - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+$" }, example: "-3" }
+        - { $ref: "#/components/parameters/timeout" }
+        - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/if_fence" }
+        - { $ref: "#/components/parameters/if_match" }
+        - { $ref: "#/components/parameters/if_none_match" }
+      responses:
+        "200": { description: The sum., headers: *answer, content: { text/plain: { schema: { type: string, pattern: "^-?[0-9]+$" }, example: "7" } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -140,6 +169,7 @@ paths:
         - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
         - { name: cursor, in: query, schema: { type: string }, description: The cursor from the previous page. }
         - { name: values, in: query, schema: { enum: ["0", "1"] } }
+        - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
         - { name: reverse, in: query, schema: { enum: ["0", "1"] } }
         - { name: order, in: query, schema: { enum: [key, token] } }
         - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond, use the available replicas and hints, and mark the response as partial." }
@@ -167,7 +197,7 @@ paths:
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,9}$" } }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" } }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
       requestBody: { required: true, content: { "*/*": {} } }
@@ -204,6 +234,7 @@ paths:
       description: |
         The events are put, delete, cursor, resync and end. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
+        A strong bucket delivers every change exactly once, without a context, in order per shard.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
@@ -216,6 +247,167 @@ paths:
           content:
             text/event-stream: { schema: { type: string } }
             application/json: { schema: { type: object, additionalProperties: true } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+
+  /v1/txn/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: run_txn
+      tags: [strong]
+      summary: Run a compare/then/else transaction
+      description: A fence, lease, number or size error fails the whole request, and nothing is applied.
+      parameters: [{ $ref: "#/components/parameters/timeout" }, { $ref: "#/components/parameters/idempotency" }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Txn" }
+            example: { compare: [{ key: a, op: ">=", number: 5 }], then: [{ op: add, key: a, by: -5 }, { op: put, key: b, value: x }], else: [{ op: get, key: a }] }
+      responses:
+        "200":
+          description: One branch ran.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/TxnResult" }
+              example: { succeeded: true, compared: [true], results: [{ status: 200, etag: "0000100000000007", value: "2" }, { status: 201, etag: "0000100000000004" }] }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/leases/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: grant_lease
+      tags: [strong]
+      summary: Grant a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [ttl], properties: { ttl: { type: integer, minimum: 1, maximum: 86400 } } }, example: { ttl: 10 } } } }
+      responses:
+        "201":
+          description: Granted.
+          headers: { Location: { required: true, schema: { type: string } } }
+          content: &lease { application/json: { schema: { $ref: "#/components/schemas/Lease" }, example: { lease: "0000100000000001", ttl: 10 } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/leases/{bucket}/{key}:
+    parameters:
+      - { $ref: "#/components/parameters/bucket" }
+      - { name: key, in: path, required: true, schema: { type: string }, description: The lease ID., example: "0000100000000001" }
+    put:
+      operationId: renew_lease
+      tags: [strong]
+      summary: Renew a lease
+      description: Renewals do not count toward the rate limit.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The TTL starts again., content: *lease }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    get:
+      operationId: get_lease
+      tags: [strong]
+      summary: Get the remaining time and the locks of a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The lease., content: { application/json: { schema: { $ref: "#/components/schemas/Lease" }, example: { lease: "0000100000000001", ttl: 10, remaining_ms: 8250, locks: [job] } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: revoke_lease
+      tags: [strong]
+      summary: Revoke a lease
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "204": { description: Its locks are released and its keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/locks/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: list_locks
+      tags: [strong]
+      summary: List the held locks that the user may use, by name
+      parameters:
+        - { name: after, in: query, schema: { type: string }, description: The last name of the previous page. }
+        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Up to 1000, which is the default." }
+        - { $ref: "#/components/parameters/timeout" }
+      responses:
+        "200":
+          description: A page of locks.
+          content:
+            application/json:
+              schema: { type: object, required: [locks, more], properties: { locks: { type: array, items: { $ref: "#/components/schemas/Lock" } }, more: { type: boolean } } }
+              example: { locks: [{ name: job, lease: "0000100000000001", token: "0000100000000002", waiters: 0 }], more: false }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/locks/{bucket}/{key}:
+    parameters:
+      - { $ref: "#/components/parameters/bucket" }
+      - { name: key, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" }, description: The name of the lock., example: job }
+    post:
+      operationId: acquire_lock
+      tags: [strong]
+      summary: Acquire a lock, or wait in its queue
+      description: With wait 0, a newcomer to a held lock gets 409 lock_held and is not queued. Repeating the request with the same lease keeps the token and the place.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [lease], properties: { lease: { type: string }, wait: { type: integer, minimum: 0, maximum: 60, description: Seconds in addition to the timeout. } } }
+            example: { lease: "0000100000000001", wait: 5 }
+      responses:
+        "200": { description: The lease holds the lock., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002" } } } }
+        "202": { description: The lease is still queued., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002", position: 1 } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    get:
+      operationId: get_lock
+      tags: [strong]
+      summary: Get the holder of a lock; 404 if it is free
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200": { description: The holder., content: { application/json: { schema: { $ref: "#/components/schemas/Lock" }, example: { lease: "0000100000000001", token: "0000100000000002", waiters: 0 } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: release_lock
+      tags: [strong]
+      summary: Release a lock, or leave its queue
+      description: Returns 412 fenced if the token neither holds the lock nor waits for it.
+      parameters:
+        - { name: token, in: query, required: true, schema: { type: string }, example: "0000100000000002" }
+        - { $ref: "#/components/parameters/timeout" }
+      responses:
+        "204": { description: Released or dequeued. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/shards/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_shards
+      tags: [strong]
+      summary: Get the state, leader and replicas of each shard
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200":
+          description: The shards. Unknown values are null.
+          content:
+            application/json:
+              schema: { type: object, required: [shards], properties: { shards: { type: array, items: { $ref: "#/components/schemas/Shard" } } } }
+              example: { shards: [{ shard: 0, state: ok, leader: n1, term: 2, voters: [n1, n2, n3], learners: [], bytes: 0, prepared: 0 }] }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/shards/{bucket}/recover:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: recover_shards
+      tags: [strong]
+      summary: Restart the shards that have lost a majority for good
+      description: Acknowledged writes may be lost, and all leases of the bucket end. Returns 422 while a majority could return.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [accept_data_loss], properties: { accept_data_loss: { const: true } } }, example: { accept_data_loss: true } } } }
+      responses:
+        "200": { description: The recovered shards., content: { application/json: { schema: { type: object, required: [recovered], properties: { recovered: { type: array, items: { type: integer } } } }, example: { recovered: [0] } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -256,6 +448,7 @@ paths:
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
+        A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change.
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -272,6 +465,134 @@ paths:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
       responses:
         "204": { description: The keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+
+  /v1/backup:
+    get:
+      operationId: get_backup_info
+      tags: [backup]
+      summary: Identify the cluster for a backup or a restore
+      responses:
+        "200":
+          description: The cluster.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [cluster, time_us, nodes]
+                properties:
+                  cluster: { type: string, description: Its id in hexadecimal. }
+                  time_us: { type: integer, description: Microseconds since 1970. }
+                  nodes: { type: integer, description: The number of nodes that own data. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/buckets:
+    get:
+      operationId: get_backup_buckets
+      tags: [backup]
+      summary: List the buckets that have properties, keys or hints
+      parameters:
+        - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+      responses:
+        "200":
+          description: A page of names. A name can occur more than once.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [buckets, missed]
+                properties:
+                  buckets: { type: array, items: { type: string } }
+                  missed: { type: array, items: { type: string }, description: Nodes that did not respond. }
+                  cursor: { type: string, description: Absent on the last page. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/buckets/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_backup_bucket
+      tags: [backup]
+      summary: Get the properties and the generation of a bucket
+      parameters:
+        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints." }
+      responses:
+        "200":
+          description: The bucket.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, configured, generation, properties]
+                properties:
+                  name: { type: string }
+                  configured: { type: boolean }
+                  generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
+                  properties: { $ref: "#/components/schemas/PropertiesWanted" }
+                  empty: { type: boolean }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_backup_bucket
+      tags: [backup]
+      summary: Configure a bucket for a restore
+      description: The same as PUT /v1/buckets/{bucket}, for a user with the verb backup.
+      requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
+      responses:
+        "200": *bucket
+        "201": *bucket
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_backup_bucket
+      tags: [backup]
+      summary: Drop or truncate a bucket for a restore
+      description: The same as DELETE /v1/buckets/{bucket}, for a user with the verb backup.
+      parameters:
+        - { name: keep, in: query, schema: { enum: [properties] } }
+      responses:
+        "204": { description: The keys are deleted. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/records/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_backup_records
+      tags: [backup]
+      summary: Read a page of a token range
+      description: >-
+        Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
+        if an arc has no read quorum.
+      parameters:
+        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
+        - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
+        - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+      responses:
+        "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: post_backup_records
+      tags: [backup]
+      summary: Restore records
+      description: After an error some of the keys may be written. Send the request again with repeated=1.
+      parameters:
+        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
+      requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
+      responses:
+        "200":
+          description: All keys are written or have expired.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [restored, expired]
+                properties:
+                  restored: { type: integer }
+                  expired: { type: integer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -465,6 +786,10 @@ paths:
     post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compaction:
     get: { operationId: get_compaction, tags: [node], summary: "Progress of the latest compaction started by POST /v1/compact", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/encryption:
+    get: { operationId: get_encryption, tags: [node], summary: "Encryption at rest: whether it is enabled, the files and bytes under each master key, and the state of the latest rewrite", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/encryption/rewrite:
+    post: { operationId: rewrite_encryption, tags: [node], summary: "Reload the master keys and start rewriting the files that are plain or under an old key; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/history:
     get:
       operationId: get_history
@@ -475,6 +800,164 @@ paths:
         - { name: series, in: query, schema: { type: string } }
         - { name: step, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
       responses: *nodes
+
+  /v1/auth/whoami:
+    get:
+      operationId: get_whoami
+      tags: [auth]
+      summary: Get the caller and its grants
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/WhoAmI" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/can:
+    get:
+      operationId: get_access_decision
+      tags: [auth]
+      summary: Explain whether a user may do something
+      parameters:
+        - { name: user, in: query, schema: { type: string }, description: "The default is the caller. Another user needs the verb auth." }
+        - { name: verb, in: query, required: true, schema: { type: string }, description: "One of the verbs." }
+        - { name: bucket, in: query, schema: { type: string }, description: "Not needed for cluster-wide verbs." }
+        - { name: key, in: query, schema: { type: string }, description: "Without it, the question is about the whole bucket." }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessDecision" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/roles:
+    get:
+      operationId: get_roles
+      tags: [auth]
+      summary: List the roles
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Roles" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/roles/{name}:
+    parameters: [{ name: name, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_role
+      tags: [auth]
+      summary: Get a role
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_role
+      tags: [auth]
+      summary: Create or replace a role
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_role
+      tags: [auth]
+      summary: Delete a role and take it from its users
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/users:
+    get:
+      operationId: get_users
+      tags: [auth]
+      summary: List the users
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Users" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/users/{name}:
+    parameters: [{ name: name, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_user
+      tags: [auth]
+      summary: Get a user
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: put_user
+      tags: [auth]
+      summary: Create or replace a user
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_user
+      tags: [auth]
+      summary: Delete a user and revoke its tokens
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/tokens:
+    get:
+      operationId: get_tokens
+      tags: [auth]
+      summary: List the tokens without their secrets
+      parameters:
+        - { name: user, in: query, schema: { type: string }, description: "Only the tokens of this user." }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Tokens" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: create_token
+      tags: [auth]
+      summary: Create a token
+      description: Only this response shows the token. The cluster stores its hash.
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/TokenRequest" } } } }
+      responses:
+        "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/tokens/{id}:
+    parameters: [{ name: id, in: path, required: true, schema: { type: string } }]
+    get:
+      operationId: get_token
+      tags: [auth]
+      summary: Get a token without its secret
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: revoke_token
+      tags: [auth]
+      summary: Revoke a token
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/status:
+    get: { operationId: get_access_status, tags: [auth], summary: "Get each node's mode, revision and count of anonymous requests", responses: *nodes }
+  /v1/auth/export:
+    get:
+      operationId: export_access
+      tags: [auth]
+      summary: Get all users and stored roles, without tokens
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessPolicy" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/import:
+    post:
+      operationId: import_access
+      tags: [auth]
+      summary: Create or replace users and roles atomically
+      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/AccessPolicy" } } } }
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
 
   /:
     get:
@@ -488,6 +971,7 @@ paths:
   /livez:
     get: &health
       operationId: get_livez
+      security: []
       tags: [node]
       summary: Liveness probe
       parameters: [{ name: verbose, in: query, allowEmptyValue: true, schema: { type: string }, description: Include the result of every check. }]
@@ -502,6 +986,7 @@ paths:
   /ui/:
     get: &page
       operationId: get_dashboard
+      security: []
       tags: [node]
       summary: The dashboard
       description: Query parameters are interpreted by the page.
@@ -536,9 +1021,12 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
 
 components:
+  securitySchemes:
+    token: { type: http, scheme: bearer, description: A token from POST /v1/auth/tokens. }
+    certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
-    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" } }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long." }
+    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
+    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
     r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
     w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }
@@ -549,6 +1037,9 @@ components:
     sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
     context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
+    if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now." }
+    if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
+    if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
 
   responses:
@@ -565,6 +1056,7 @@ components:
       headers:
         <<: *answer
         Last-Modified: { schema: { type: string } }
+        Ouro-Lease: { schema: { $ref: "#/components/schemas/Hex16" } }
         Ouro-Expires: { schema: { type: string, format: date-time } }
         "Ouro-Meta-*": { schema: { type: string } }
         Repr-Digest: { schema: { type: string, pattern: "^sha-256=:[A-Za-z0-9+/=]{44}:$" } }
@@ -598,6 +1090,80 @@ components:
         needed: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
         trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
+    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth] }
+    Pending: { type: array, items: { type: string }, description: "In the response to a change: the nodes that have not applied it." }
+    Grant:
+      type: object
+      required: [verbs]
+      properties:
+        bucket: { type: string, description: 'A name, or "*" for all buckets. Absent if all verbs are cluster-wide.' }
+        prefix: { type: string, description: "Only the keys that begin with it. The default is all keys." }
+        prefix_base64: { type: string, description: A prefix that is not UTF-8. }
+        verbs: { type: array, items: { $ref: "#/components/schemas/Verb" } }
+    Role:
+      type: object
+      required: [grants]
+      properties:
+        name: { type: string }
+        builtin: { type: boolean }
+        grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
+        pending: { $ref: "#/components/schemas/Pending" }
+    User:
+      type: object
+      required: [roles]
+      properties:
+        name: { type: string }
+        roles: { type: array, items: { type: string } }
+        rate_limit: { type: integer, minimum: 0, description: "Requests per second on each node; 0 or absent for no limit." }
+        pending: { $ref: "#/components/schemas/Pending" }
+    TokenRequest:
+      type: object
+      required: [user]
+      properties:
+        user: { type: string }
+        ttl: { type: integer, minimum: 1, description: "Seconds. Without it the token does not expire." }
+    Token:
+      type: object
+      required: [id, user, created]
+      properties:
+        id: { $ref: "#/components/schemas/Hex16" }
+        user: { type: string }
+        created: { $ref: "#/components/schemas/Time" }
+        expires: { $ref: "#/components/schemas/Time" }
+        token: { type: string, description: Only in the response to its creation. }
+        pending: { $ref: "#/components/schemas/Pending" }
+    Roles: { type: object, required: [roles], properties: { roles: &roles { type: array, items: { $ref: "#/components/schemas/Role" } } } }
+    Users: { type: object, required: [users], properties: { users: &users { type: array, items: { $ref: "#/components/schemas/User" } } } }
+    Tokens: { type: object, required: [tokens], properties: { tokens: { type: array, items: { $ref: "#/components/schemas/Token" } } } }
+    AccessPolicy: { type: object, properties: { roles: *roles, users: *users } }
+    AccessChange:
+      type: object
+      required: [pending]
+      properties:
+        roles: { type: integer, description: The number of imported roles. }
+        users: { type: integer, description: The number of imported users. }
+        pending: { $ref: "#/components/schemas/Pending" }
+    AccessDecision:
+      type: object
+      required: [allowed, reason]
+      properties:
+        allowed: { type: boolean }
+        reason: { type: string }
+        role: { type: string }
+        grant: { $ref: "#/components/schemas/Grant" }
+    WhoAmI:
+      type: object
+      required: [mode, user, via, roles, grants, verbs]
+      properties:
+        mode: { enum: ["off", permissive, required] }
+        user: { type: [string, "null"] }
+        via: { enum: [token, certificate, anonymous] }
+        token_id: { $ref: "#/components/schemas/Hex16" }
+        expires: { $ref: "#/components/schemas/Time" }
+        roles: { type: array, items: { type: string } }
+        grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
+        verbs: { type: array, items: { $ref: "#/components/schemas/Verb" }, description: Every verb that is granted on anything. }
+        rate_limit: { type: integer }
     Health:
       type: object
       required: [status]
@@ -625,6 +1191,8 @@ components:
         last_modified: { $ref: "#/components/schemas/Time" }
         expires: { $ref: "#/components/schemas/Time" }
         meta: { type: object, additionalProperties: { type: string } }
+        meta_base64: { type: string, description: "The stored metadata verbatim, if meta does not represent all of it." }
+        content_type_base64: { type: string, description: Present if the content type is not UTF-8. }
         value: { type: string }
         value_base64: { type: string }
     Siblings:
@@ -652,12 +1220,103 @@ components:
               last_modified: { $ref: "#/components/schemas/Time" }
               expires: { $ref: "#/components/schemas/Time" }
               siblings: { type: integer, minimum: 2 }
+              content_type_base64: { type: string }
+              meta: { type: object, additionalProperties: { type: string } }
+              meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
+              lease: { $ref: "#/components/schemas/Hex16" }
               value: { type: string }
               value_base64: { type: string }
         more: { type: boolean }
         cursor: { type: string }
         scan: { enum: [partition, cluster] }
         order: { enum: [key, token] }
+        since: { type: string, description: "Snapshot lists of watched buckets: the watch cursor of the snapshot." }
+    Txn:
+      type: object
+      properties:
+        fence: { type: object, required: [lock, token], properties: { lock: { type: string }, token: { type: string } } }
+        compare:
+          type: array
+          maxItems: 128
+          items:
+            type: object
+            description: A key and exactly one of etag, value, exists and number.
+            properties:
+              key: { type: string }
+              key_base64: { type: string }
+              op: { enum: ["==", "!=", "<", "<=", ">", ">="], default: "==", description: The orderings are for number only. }
+              etag: { type: string }
+              value: { type: string }
+              value_base64: { type: string }
+              exists: { type: boolean }
+              number: { type: integer }
+        then: &operations
+          type: array
+          maxItems: 128
+          items:
+            type: object
+            required: [op]
+            description: "put and append take value, and add takes by. content_type, meta, ttl and lease are for put only."
+            properties:
+              op: { enum: [get, put, append, add, delete] }
+              key: { type: string }
+              key_base64: { type: string }
+              value: { type: string }
+              value_base64: { type: string }
+              content_type: { type: string }
+              meta: { type: object, additionalProperties: { type: string } }
+              ttl: { $ref: "#/components/schemas/Count" }
+              lease: { type: string }
+              by: { type: integer }
+        else: *operations
+    TxnResult:
+      type: object
+      required: [succeeded, compared, results]
+      properties:
+        succeeded: { type: boolean, description: "All compares were true, and then ran." }
+        compared: { type: array, items: { type: boolean } }
+        results:
+          type: array
+          items:
+            type: object
+            required: [status]
+            properties:
+              status: { enum: [200, 201, 204, 404] }
+              etag: { $ref: "#/components/schemas/Hex16" }
+              value: { type: string }
+              value_base64: { type: string }
+              content_type: { type: string }
+              content_type_base64: { type: string }
+    Lease:
+      type: object
+      required: [lease, ttl]
+      properties:
+        lease: { $ref: "#/components/schemas/Hex16" }
+        ttl: { $ref: "#/components/schemas/Count" }
+        remaining_ms: { $ref: "#/components/schemas/Count" }
+        locks: { type: array, items: { type: string } }
+    Lock:
+      type: object
+      required: [lease, token]
+      properties:
+        name: { type: string }
+        lease: { $ref: "#/components/schemas/Hex16" }
+        token: { $ref: "#/components/schemas/Hex16" }
+        position: { type: integer, minimum: 1 }
+        waiters: { $ref: "#/components/schemas/Count" }
+        user: { type: string, description: The creator of the lease. }
+    Shard:
+      type: object
+      required: [shard, state, leader, term, voters, learners, bytes, prepared]
+      properties:
+        shard: { $ref: "#/components/schemas/Count" }
+        state: { enum: [ok, moving, unavailable] }
+        leader: { type: [string, "null"] }
+        term: { type: [integer, "null"] }
+        voters: { $ref: "#/components/schemas/Names" }
+        learners: { $ref: "#/components/schemas/Names" }
+        bytes: { type: [integer, "null"] }
+        prepared: { type: [integer, "null"], description: Transactions that hold keys here and await their decision. }
     Batch:
       type: object
       required: [ops]
@@ -676,6 +1335,8 @@ components:
               value: { type: string }
               value_base64: { type: string }
               content_type: { type: string }
+              content_type_base64: { type: string }
+              meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
               ttl: { type: integer }
               idempotency_key: { type: string }
@@ -693,7 +1354,8 @@ components:
         w: *quorum
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
-        conflict: { enum: [siblings, lww], description: "siblings returns all concurrent values; lww returns only the latest." }
+        conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
+        shards: { enum: [1, 2, 4, 8, 16, 32, 64], description: "The Raft groups of a strong bucket; default 1. Absent for other buckets." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
@@ -755,6 +1417,7 @@ components:
         arc: { $ref: "#/components/schemas/Count" }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
+        shard: { $ref: "#/components/schemas/Count", description: "In a strong bucket, whose preference_list is the shard's replicas." }
         primary: { type: string }
         preference_list: { $ref: "#/components/schemas/Names" }
         phase: { type: string }

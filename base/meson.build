@@ -1,7 +1,7 @@
 base = declare_dependency(
   link_with: static_library('base',
     'base64.cpp', 'byte_semaphore.cpp', 'check.cpp', 'coding.cpp', 'file_system.cpp', 'hash.cpp', 'lane_pool.cpp', 'pages.cpp',
-    'published.cpp', 'random.cpp', 'result.cpp',
-    include_directories: here, dependencies: [boost, xxhash]),
+    'published.cpp', 'random.cpp', 'result.cpp', 'aead.cpp', 'keyring.cpp',
+    include_directories: here, dependencies: [boost, xxhash, libcrypto]),
   include_directories: here,
   dependencies: boost)

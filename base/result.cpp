@@ -36,6 +36,8 @@ std::string_view name(ErrorCode code) {
       return "stale_epoch";
     case ErrorCode::not_leader:
       return "not_leader";
+    case ErrorCode::untrusted:
+      return "untrusted";
   }
   return "unknown";
 }

@@ -82,6 +82,10 @@ class Maintenance {
   /// and merges that do not fit on the disk.
   virtual void manage(MaintenancePolicy policy) = 0;
 
+  /// Takes `bytes` out of Options::memory_bytes, for another database of the process. The block
+  /// cache shrinks by that much, down to its minimum. Replaces the amount of an earlier call.
+  virtual void lend_memory(std::size_t bytes) = 0;
+
   /// Does no I/O.
   virtual Health health() const = 0;
 
@@ -102,6 +106,10 @@ class Maintenance {
   /// True if scans have skipped enough dead entries since the last call to justify a flush and a
   /// reclaim() of each file.
   virtual bool take_scan_cleanup_request() = 0;
+
+  /// Starts a new log segment and a new manifest, flushes what the old segments hold, and removes
+  /// the old files. With reclaim() of each table file, this rewrites the whole database.
+  virtual Status renew_logs() = 0;
 
   /// Errors: not_found if the file is no longer live; io if the file as a whole cannot be read.
   virtual Result<Damage> assess(std::uint64_t file) = 0;

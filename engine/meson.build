@@ -67,6 +67,11 @@ engine_sources += files(
   'compaction/garbage.cpp', 'db/db_quarantine.cpp', 'db/db_resume.cpp', 'db/db_space.cpp', 'db/scan_waste.cpp',
   'table/readable_entries.cpp',
 )
+engine_sources += files(
+  # Encryption at rest.
+  'encryption/chunked_file.cpp', 'encryption/encrypted_file_system.cpp', 'encryption/encryption_header.cpp',
+  'encryption/file_cipher.cpp', 'encryption/key_usage.cpp', 'encryption/record_file.cpp', 'encryption/staged_file.cpp',
+)
 
 engine = declare_dependency(
   link_with: static_library('engine', engine_sources, dependencies: [base, lz4]),

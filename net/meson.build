@@ -7,8 +7,10 @@ net_sources = files('os/fault_guard.cpp', 'os/io_clock.cpp', 'disk/mapped_tail.c
 net_sources += files('http/beast_impl.cpp', 'http/http_body.cpp', 'http/http_client.cpp', 'http/http_codec.cpp',
   'http/http_connection.cpp', 'http/http_response.cpp', 'http/http_server.cpp')
 net_sources += files('http/http_connection_limits.cpp', 'os/file_limit.cpp', 'os/machine_limits.cpp', 'peer/host_resolver.cpp',
-  'peer/host_addresses.cpp')
+  'peer/host_addresses.cpp', 'os/secret_file.cpp')
+net_sources += files('tls/certificate_authority.cpp', 'tls/openssl.cpp', 'tls/san_pattern.cpp', 'tls/stream.cpp', 'tls/tls_context.cpp',
+  'tls/tls_session.cpp', 'http/http_handshakes.cpp')
 
 net = declare_dependency(
-  link_with: static_library('net', net_sources, dependencies: runtime),
+  link_with: static_library('net', net_sources, dependencies: [runtime, curl, libssl, libcrypto]),
   dependencies: runtime)

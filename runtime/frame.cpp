@@ -18,11 +18,12 @@ std::uint64_t start_checksum(std::string_view header_bytes, std::string_view met
   return hash64(meta, hash64(header_bytes.substr(0, checksummed_header_size)));
 }
 
-constexpr std::array<std::pair<std::uint8_t, ErrorCode>, 4> wire_errors{{
+constexpr std::array<std::pair<std::uint8_t, ErrorCode>, 5> wire_errors{{
     {1, ErrorCode::unreachable},
     {2, ErrorCode::busy},
     {3, ErrorCode::timeout},
     {4, ErrorCode::unsupported},
+    {5, ErrorCode::denied},
 }};
 
 }  // namespace

@@ -77,7 +77,7 @@ bool attachment_is_intact(std::string_view attachment, std::string_view checksum
 
 /// The meta of an error frame: u8 code, then a sentence. Only what a transport says of itself is
 /// carried: unreachable (nobody serves, so nothing was done), busy, timeout (dropped before it was
-/// begun), unsupported; any other code arrives as connection_lost.
+/// begun), unsupported, denied (a banned key); any other code arrives as connection_lost.
 std::string encode_error(const Error& error);
 /// Never fails: what cannot be read is connection_lost.
 Error decode_error(std::string_view meta);

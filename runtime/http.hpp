@@ -17,6 +17,15 @@ namespace ouro {
 
 enum class HttpMethod : std::uint8_t { get, head, put, post, del, options, patch, other };
 
+/// The other end of a connection.
+struct HttpPeer {
+  std::string address;  ///< "10.0.0.7:51234"
+  bool tls = false;
+  /// The common name of the verified client certificate; empty if there is none. The server closes
+  /// the connection when that certificate expires or its CA is no longer trusted.
+  std::string certificate_name{};
+};
+
 /// A request's line and header fields, all views of the connection's buffer. Valid until the
 /// handler's task has ended.
 struct HttpHead {
@@ -31,6 +40,8 @@ struct HttpHead {
   bool version_1_0 = false;
   /// What the handler found for the request in admit(), so that it looks once only.
   const void* route = nullptr;
+  /// Set by the server before admit(). Null if the request did not come through a socket.
+  const HttpPeer* peer = nullptr;
 
   /// The first value of a field, by its name in any case; null data if it is absent.
   std::string_view field(std::string_view name) const;

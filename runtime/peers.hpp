@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,9 @@ class PeerHandler {
   virtual ~PeerHandler() = default;
   virtual Task<Message> answer(NodeId from, Message request, Instant deadline) = 0;
 
+  /// Receives the requests of strangers that used TLS, with the fingerprint of their key.
+  virtual Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline);
+
   /// Somebody called himself a node of another cluster, or one of this that is no member, and was
   /// not let in. Only a control loop's handler is told.
   virtual void turned_away(const PeerIdentity& caller) { static_cast<void>(caller); }
@@ -48,6 +52,15 @@ struct PeerAddress {
   std::string host;  ///< An IP address or a name; in the simulator the name of a machine.
   std::uint16_t port;
 };
+
+struct PeerKeyOwner {
+  NodeId node{};
+  bool banned = false;  ///< The node was removed or declared lost.
+
+  bool operator==(const PeerKeyOwner&) const = default;
+};
+/// The TLS keys of nodes, by fingerprint.
+using PeerKeys = std::map<std::string, PeerKeyOwner, std::less<>>;
 
 /// The network as one event loop of one node sees it. For use on that loop only.
 ///
@@ -90,6 +103,13 @@ class Peers {
   /// From the first time on only the nodes in the list (and strangers) are let in, and what others
   /// had opened is closed; before it, whoever belongs to the cluster.
   virtual void set_addresses(std::vector<PeerAddress> peers) = 0;
+
+  /// The fingerprint of this node's current TLS key; empty without TLS.
+  virtual std::string own_key() const { return {}; }
+
+  /// From now on a listed key is accepted only from its owner, and a stranger's request with a
+  /// banned key fails with the error denied. Open connections that break this rule are closed.
+  virtual void set_keys(const PeerKeys& /*keys*/) {}
 };
 
 }  // namespace ouro

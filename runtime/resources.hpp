@@ -4,6 +4,8 @@
 #include "runtime/clock.hpp"
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace ouro {
 
@@ -31,6 +33,22 @@ struct Resources {
   std::uint64_t request_bodies = 0;          ///< Reserved for large request bodies.
   std::uint64_t request_bodies_waiting = 0;  ///< Number of requests that wait for that memory.
   std::uint64_t log_lines_dropped = 0;
+
+  /// A certificate file in use. Of several certificates in it, the one that expires first.
+  struct Certificate {
+    std::string use;              ///< "http", "peer", "client_ca" or "peer_ca".
+    std::int64_t not_before = 0;  ///< Seconds since 1970.
+    std::int64_t not_after = 0;
+  };
+  struct Tls {
+    std::vector<Certificate> certificates;
+    std::string reload_error;  ///< Why the files on disk are not in use; empty if they are.
+    std::uint64_t http_handshakes_failed = 0;
+    std::uint64_t peer_handshakes_failed = 0;
+    std::uint64_t plain_http_connections = 0;  ///< Accepted while TLS is optional.
+    std::uint64_t plain_peer_connections = 0;
+  };
+  Tls tls{};
 };
 
 }  // namespace ouro

@@ -26,24 +26,29 @@ ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)
 
 LAYERS = {
-    "base": Layer(others=RESULT + ("xxhash.h",)),
+    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),
-    "net": Layer(("base", "runtime"), ("boost/",)),
+    "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
-    "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
-    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/security"), ASIO + ("fmt/",),
-                     (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/")),
+    "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ASIO + ("fmt/",)),
+    "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
+                          ((r"token", ("openssl/",)),)),
+    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
+                     ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+                        ((r"tls_channel", ("openssl/",)),)),
 }
-DATABASE = ("src/cluster", "src/raft", "src/kv", "src/security", "src/api")
+DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
+LAYERS["src/backup"] = Layer(("base", "runtime", "net", "src/client"),
+                             RESULT + ("fmt/", "nlohmann/", "openssl/", "zstd.h", "expat.h"))
 LAYERS["src/cli"] = Layer(
-    CORE + ("net",) + DATABASE + ("src/client", "src/node"),
+    CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node"),
     ("CLI/", "toml++/", "nlohmann/", "spdlog/", "fmt/") + ASIO)
 
 
@@ -69,7 +74,8 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed"),
+        "backup": KV_CORE + ("hints", "scan"),
+        "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {
         "": (),
@@ -81,9 +87,18 @@ FOLDERS = {
         "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
         "db": ENGINE_FILES + ("version", "compaction"),
         "offline": ENGINE_FILES + ("version", "compaction"),
+        "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
     },
-    "net": in_order("os", "disk", "peer", "http"),
-    "src/api": in_order("http", "data", "admin", "monitoring"),
+    "src/strong": {
+        "": (),
+        "host": ("",),
+        "routing": ("", "host"),
+        "model": ("",),
+        "leader": ("", "model"),
+        "service": ("", "model", "leader"),
+    },
+    "net": in_order("os", "disk", "tls", "peer", "http"),
+    "src/api": in_order("http", "data", "admin", "strong", "monitoring", "backup", "access"),
     "src/cluster": in_order("swim", "state", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.
@@ -94,7 +109,7 @@ REAL_WORLD = re.compile(
     r"boost/asio/(ip|local|posix|ssl)/|boost/asio/(.*timer|.*thread_pool|signal_set|io_context|.*file)\.hpp"
     r"|(thread|future|filesystem|fstream|iostream|unistd\.h|fcntl\.h|signal\.h|spawn\.h|pthread\.h"
     r"|sys/.*|netinet/.*|arpa/.*|netdb\.h)$")
-REAL = ("net", "src/cli", "src/client")
+REAL = ("net", "src/cli", "src/client", "src/backup")
 # Memory is not the outside world: no run depends on it.
 MEMORY = ("base/pages.cpp", "sys/mman.h")
 # Each costs seconds in every file that includes it.

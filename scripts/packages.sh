@@ -32,7 +32,9 @@ libspdlog-dev logs
 zlib1g-dev gzip on the way to clients and from them
 libzstd-dev zstd likewise
 libgoogle-perftools-dev allocates memory quickly (tcmalloc)
-libssl-dev digests of values (libcrypto)
+libssl-dev TLS, encryption and digests
+libcurl4-openssl-dev the HTTP client of the command line, backups and trace export
+libexpat1-dev reads the XML of S3 responses
 catch2 unit tests
 LIST
   case "$1" in
@@ -58,6 +60,7 @@ test_packages() {
     *) printf '%s\n' "clang the second compiler" "clang-tidy lints C++" ;;
   esac
   echo "curl talks to the servers under test"
+  echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
   echo "flake8 lints Python"
   echo "mypy checks Python's types"
@@ -99,6 +102,18 @@ ensure_node() {
   npm install --silent --prefix "$1" node@20 || return 1
   PATH=$PWD/$1/node_modules/node/bin:$PATH
   node -e "$good"
+}
+
+# Puts an rclone that can serve S3 (1.65 or later) first in PATH. Debian 12's cannot: then one comes
+# from conda-forge, into the folder $1.
+ensure_rclone() {
+  PATH=$PWD/$1/bin:$PATH
+  rclone serve s3 --help 2>/dev/null | grep -e --auth-key >/dev/null && return
+  if ! command -v micromamba >/dev/null; then
+    echo "Install rclone 1.65 or later, or micromamba to have it installed from conda-forge." >&2
+    return 1
+  fi
+  micromamba create --quiet --yes --prefix "$PWD/$1" --channel conda-forge 'rclone>=1.65' && hash -r
 }
 
 # Of "package reason" lines on standard input, those that are not installed.

@@ -43,11 +43,18 @@ cluster = declare_dependency(
     'cluster/planning/bucket_quorums.cpp',
     'cluster/planning/transfer_time.cpp',
     'cluster/state/boot_numbers.cpp',
+    'cluster/state/access_rules.cpp',
+    'cluster/apply/apply_access.cpp',
+    'cluster/apply/apply_strong.cpp',
+    'cluster/state/shard_placement.cpp',
     dependencies: [raft, ring, engine, runtime]),
   dependencies: [raft, ring, engine, runtime])
 
 subdir('kv')
+subdir('strong')
+subdir('security')
 subdir('api')
 subdir('client')
+subdir('backup')
 subdir('node')
 subdir('cli')

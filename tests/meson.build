@@ -14,19 +14,24 @@ subdir('engine')
 subdir('net')
 subdir('sim')
 subdir('kv')
+subdir('security')
 subdir('api')
 subdir('raft')
 subdir('cluster')
+subdir('consistency')
 subdir('node')
 subdir('many')
 subdir('scenarios')
+subdir('shards')
+subdir('strong')
 subdir('client')
+subdir('backup')
 subdir('cli')
 subdir('fuzz')
 subdir('parsers')
 
 # The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
-computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios']
+computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
 foreach name, suite : suites
   optimization = name in computing_suites ? light_optimization : ['optimization=0']
   test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,

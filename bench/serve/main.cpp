@@ -37,14 +37,21 @@ void make_quick(Settings& settings) {
   settings.seconds = 0.7;
 }
 
+void select_security(Settings& settings) {
+  settings.servers = {"ouro", "ouro_tls", "ouro_encrypted"};
+  if (settings.workloads.empty()) settings.workloads = {"get", "put"};
+}
+
 int run(int count, char** words) {
   Settings settings;
-  bool quick = false, profile = false;
+  bool quick = false, profile = false, security = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see docs/benchmarks.md.");
   app.add_flag("--quick", quick, "A reduced form, within 50 seconds");
   app.add_flag("--json", settings.json, "One JSON object to stdout, all else to stderr");
   app.add_flag("--profile", profile, "Where the time of a GET and of a PUT goes; needs valgrind");
+  app.add_flag("--security", security,
+               "GET and PUT on one node: plain, with TLS and a token, and encrypted at rest");
   app.add_option("--keys", settings.keys, "Of 1 KiB each")->check(CLI::PositiveNumber);
   app.add_option("--connections", settings.connections)->check(CLI::PositiveNumber);
   app.add_option("--rounds", settings.rounds)->check(CLI::PositiveNumber);
@@ -56,6 +63,7 @@ int run(int count, char** words) {
   CLI11_PARSE(app, count, words);
   if (beast_port != 0) return serve_by_beast(beast_port);
   if (quick) make_quick(settings);
+  if (security) select_security(settings);
   if (settings.ouro.empty())
     settings.ouro = (fs::read_symlink("/proc/self/exe").parent_path() / "../ouro").string();
   if (!fs::exists(settings.ouro)) {

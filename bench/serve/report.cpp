@@ -23,14 +23,18 @@ std::string machine() {
 }
 
 /// Ouro to each peer that keeps as many replicas; one that keeps but a file counts beside one node.
+/// A variant of Ouro is set against the plain node.
 nlohmann::ordered_json ratios_of(const std::map<std::string, Figures>& by_server) {
   nlohmann::ordered_json ratios = nlohmann::ordered_json::object();
   for (const auto& [peer, figures] : by_server) {
     const bool three = peer.ends_with("_3");
     const std::string own = three ? "ouro_3" : "ouro";
     const auto ours = by_server.find(own);
-    if (peer.starts_with("ouro") || ours == by_server.end()) continue;
-    ratios[own + "/" + peer] = ours->second.at("ops_per_s") / figures.at("ops_per_s");
+    if (peer == own || ours == by_server.end()) continue;
+    if (peer.starts_with("ouro"))
+      ratios[peer + "/" + own] = figures.at("ops_per_s") / ours->second.at("ops_per_s");
+    else
+      ratios[own + "/" + peer] = ours->second.at("ops_per_s") / figures.at("ops_per_s");
   }
   return ratios;
 }

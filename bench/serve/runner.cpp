@@ -72,10 +72,12 @@ class Trial {
     return seconds;
   }
 
-  std::optional<client::LoadResult> run(const Form& form, const client::OperationSource& next,
+  std::optional<client::LoadResult> run(Form form, const client::OperationSource& next,
                                         double warm_up, double duration) const {
     client::LoadOptions options;
     options.nodes = running_.nodes;
+    options.credentials = running_.credentials;
+    form.token = running_.credentials.token;
     options.connections = settings_.connections;
     options.warm_up = seconds(warm_up);
     options.duration = seconds(duration);
@@ -127,6 +129,7 @@ Results run_all(const Settings& settings, const std::vector<Server>& servers,
   for (unsigned round = 0; round < settings.rounds; ++round) {
     for (const Server& server : servers) {
       if (!wanted(settings.servers, server.name)) continue;
+      if (server.is_variant && settings.servers.empty()) continue;
       const std::string place = directory + "/" + server.name;
       std::filesystem::create_directories(place);
       const std::optional<Running> running = server.start(place);

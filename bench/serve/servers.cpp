@@ -1,7 +1,9 @@
 #include "bench/serve/servers.hpp"
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 #include <utility>
 
 namespace ouro::bench {
@@ -23,21 +25,59 @@ std::optional<Running> start_one(const std::string& directory, std::vector<std::
 
 std::string peer_name(unsigned node) { return "n" + std::to_string(node + 1); }
 
-std::optional<Running> start_ouro(const std::string& program, const std::string& directory,
+/// `command` is `ouro demo` with any flags.
+std::optional<Running> start_demo(std::vector<std::string> command, const std::string& directory,
                                   unsigned nodes) {
   const std::uint16_t http = free_ports(2 * nodes);
   const auto peers = static_cast<std::uint16_t>(http + nodes);
   Running running;
-  running.processes.emplace_back(
-      std::vector<std::string>{program, "demo", "--nodes", std::to_string(nodes), "--dir",
-                               directory + "/data", "--http-port", std::to_string(http),
-                               "--peer-port", std::to_string(peers)},
-      directory + "/log");
+  command.insert(command.end(),
+                 {"--nodes", std::to_string(nodes), "--dir", directory + "/data", "--http-port",
+                  std::to_string(http), "--peer-port", std::to_string(peers)});
+  running.processes.emplace_back(command, directory + "/log");
   for (unsigned i = 0; i < nodes; ++i) {
     const auto port = static_cast<std::uint16_t>(http + i);
     if (!wait_for_port(port, running.processes.front())) return std::nullopt;
     running.nodes.push_back(at(port));
   }
+  return running;
+}
+
+std::optional<Running> start_encrypted(const std::string& program, const std::string& directory) {
+  const std::string keys = directory + "/master.key";
+  if (output_of("'" + program + "' encryption keygen '" + keys + "'").empty()) return std::nullopt;
+  return start_demo({"env", "OURO_ENCRYPTION_KEY_FILE=" + keys, program, "demo"}, directory, 1);
+}
+
+/// The admin token of a secure demo once it is ready; empty if that takes too long.
+std::string await_admin_token(const std::string& directory) {
+  constexpr int attempts = 400;
+  for (int attempt = 0; attempt < attempts; ++attempt) {
+    std::ifstream log(directory + "/log");
+    for (std::string line; std::getline(log, line);) {
+      if (line.find(R"("ready":true)") == std::string::npos) continue;
+      std::string token;
+      std::ifstream(directory + "/data/security/admin.token") >> token;
+      return token;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  return {};
+}
+
+// A key file that says "plain" switches off the encryption at rest of a secure demo.
+std::optional<Running> start_tls(const std::string& program, const std::string& directory) {
+  const std::string keys = directory + "/plain.key";
+  std::ofstream(keys) << "plain\n";
+  std::filesystem::permissions(keys, std::filesystem::perms(0600));
+  std::optional<Running> running =
+      start_demo({"env", "OURO_ENCRYPTION_KEY_FILE=" + keys, program, "demo", "--secure", "--json"},
+                 directory, 1);
+  if (!running) return std::nullopt;
+  running->nodes.front().tls = true;
+  running->credentials.ca_file = directory + "/data/security/ca.crt";
+  running->credentials.token = await_admin_token(directory);
+  if (running->credentials.token.empty()) return std::nullopt;
   return running;
 }
 
@@ -106,6 +146,7 @@ client::SessionMaker make_ouro(const Form& form) {
   client::HttpSessionOptions options;
   options.host = "localhost";
   options.value = form.value;
+  options.token = form.token;
   return [options, form] { return std::make_unique<OuroSession>(options, form); };
 }
 
@@ -119,10 +160,19 @@ std::vector<Server> servers(const std::string& ouro) {
   std::vector<Server> all;
   const std::string own = first_line(output_of("'" + ouro + "' version"));
   const auto start_nodes = [ouro](unsigned nodes) {
-    return [ouro, nodes](const std::string& place) { return start_ouro(ouro, place, nodes); };
+    return [ouro, nodes](const std::string& place) {
+      return start_demo({ouro, "demo"}, place, nodes);
+    };
   };
   all.push_back(
       {"ouro", own, "synced on 1 node", "its last write", true, true, start_nodes(1), make_ouro});
+  all.push_back({"ouro_tls", own + ", TLS and a token", "synced on 1 node", "its last write", true,
+                 true, [ouro](const std::string& place) { return start_tls(ouro, place); },
+                 make_ouro, true});
+  all.push_back({"ouro_encrypted", own + ", encrypted at rest", "synced on 1 node",
+                 "its last write", true, true,
+                 [ouro](const std::string& place) { return start_encrypted(ouro, place); },
+                 make_ouro, true});
   all.push_back({"ouro_3", own, "synced on 2 of 3 nodes", "2 of 3 replicas agree", true, true,
                  start_nodes(3), make_ouro});
   if (const std::string version = first_line(output_of("etcd --version")); !version.empty()) {

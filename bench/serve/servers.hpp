@@ -3,6 +3,7 @@
 
 #include "bench/serve/process.hpp"
 #include "bench/serve/sessions.hpp"
+#include "client/credentials.hpp"
 #include "client/endpoint.hpp"
 #include "client/load/session.hpp"
 
@@ -22,6 +23,7 @@ constexpr std::size_t value_bytes = 1024;
 struct Running {
   std::vector<Process> processes;
   std::vector<client::Endpoint> nodes;
+  client::Credentials credentials;
 };
 
 struct Server {
@@ -34,6 +36,8 @@ struct Server {
   /// Starts it with its data in a directory. Nothing: it did not come up, see its log there.
   std::function<std::optional<Running>(const std::string& directory)> start;
   std::function<client::SessionMaker(const Form& form)> sessions;
+  /// One node of Ouro with a security feature. It runs only if it is named.
+  bool is_variant = false;
 };
 
 /// Ouro's, and those peers that this machine has. `ouro` is the program.

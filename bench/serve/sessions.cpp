@@ -26,6 +26,7 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
   }
   body += "]}";
   out += "POST /v1/batch HTTP/1.1\r\nHost: " + options_.host +
+         (options_.token.empty() ? "" : "\r\nAuthorization: Bearer " + options_.token) +
          "\r\nContent-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
          "\r\n\r\n" + body;
 }

@@ -14,7 +14,8 @@ namespace ouro::bench {
 /// What a workload makes of one operation.
 struct Form {
   std::string value;
-  unsigned batch = 1;  ///< Keys that one update writes at once, from its own on.
+  unsigned batch = 1;      ///< Keys that one update writes at once, from its own on.
+  std::string token = {};  ///< For a server that requires one.
 };
 
 /// Ouro's POST /v1/batch; other operations as HttpSession.

@@ -87,6 +87,20 @@ tests:
               fix: Free disk space, add a node, or lower this node's share with ouro cluster weight
       - {eval_time: 4h, alertname: OuroDiskLow}
 
+  - name: master keys that stay invalid alert
+    interval: 1m
+    input_series:
+      - {series: 'ouro_encryption_key_error{job="ouro",instance="n1"}', values: "0 1x10"}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OuroMasterKeysInvalid}
+      - eval_time: 8m
+        alertname: OuroMasterKeysInvalid
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 cannot reload its master keys and may not restart
+              fix: See ouro encryption status, correct the key file or command, and run ouro config reload
+
   - name: a rolling upgrade alerts only if it stalls
     interval: 4m
     input_series:
@@ -101,3 +115,110 @@ tests:
             exp_annotations:
               summary: Nodes have been running different versions for a day
               fix: Complete the upgrade on all nodes
+
+  - name: a certificate of four hours alerts in its last hour, and again when it has expired
+    interval: 1m
+    input_series:
+      - {series: 'ouro_tls_certificate_start_timestamp_seconds{instance="n1",certificate="peer"}', values: "0x300"}
+      - {series: 'ouro_tls_certificate_expiry_timestamp_seconds{instance="n1",certificate="peer"}', values: "14400x300"}
+    alert_rule_test:
+      - {eval_time: 170m, alertname: OuroCertificateExpiring}
+      - eval_time: 210m
+        alertname: OuroCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1, certificate: peer}
+            exp_annotations:
+              summary: The peer certificate of n1 expires in 30m 0s
+              fix: Renew it. The node reloads the file by itself
+      - {eval_time: 210m, alertname: OuroCertificateExpired}
+      - {eval_time: 250m, alertname: OuroCertificateExpiring}
+      - eval_time: 250m
+        alertname: OuroCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, certificate: peer}
+            exp_annotations:
+              summary: The peer certificate of n1 has expired
+              fix: Renew it. The node reloads the file by itself
+
+  - name: stale grants, denials, a lasting transition and dropped audit records alert
+    interval: 1m
+    input_series:
+      - {series: 'ouro_auth_grants_current{job="ouro",instance="n1"}', values: "1x10 0x20"}
+      - {series: 'ouro_auth_refusals_total{job="ouro",instance="n1",code="forbidden"}', values: "0+120x30"}
+      - {series: 'ouro_auth_refusals_total{job="ouro",instance="n2",code="rate_limited"}', values: "0+120x30"}
+      - {series: 'ouro_auth_mode{job="ouro",instance="n1",mode="permissive"}', values: "1x1500"}
+      - {series: 'ouro_audit_records_total{job="ouro",instance="n1",log="access",outcome="dropped"}', values: "0x20 7x10"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OuroGrantsNotCurrent}
+      - {eval_time: 9m, alertname: OuroAccessDenials}
+      - {eval_time: 9m, alertname: OuroAuditRecordsDropped}
+      - {eval_time: 12h, alertname: OuroAuthPermissive}
+      - eval_time: 25m
+        alertname: OuroGrantsNotCurrent
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 refuses credentials, because its grants are not current
+              fix: Restore its connection to the metadata leader; see ouro cluster status
+      - eval_time: 25m
+        alertname: OuroAccessDenials
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1}
+            exp_annotations:
+              summary: n1 keeps denying requests
+              fix: Find the source and the token in the node's audit log
+      - eval_time: 25m
+        alertname: OuroAuditRecordsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1, log: access, outcome: dropped}
+            exp_annotations:
+              summary: n1 has dropped records of its access audit log
+              fix: Check the disk of audit_dir; ouro doctor shows write errors
+      - eval_time: 1470m
+        alertname: OuroAuthPermissive
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, instance: n1, mode: permissive}
+            exp_annotations:
+              summary: n1 has been serving clients without credentials for a day
+              fix: Set auth to required once ouro auth status shows no new anonymous requests
+
+  - name: shards alert once their trouble lasts
+    interval: 1m
+    input_series:
+      - {series: 'ouro_shard_replicas{instance="n1",state="leaderless"}', values: "0x9 1x90"}
+      - {series: 'ouro_shard_replicas{instance="n1",state="forgot"}', values: "0x9 1x90"}
+      - {series: 'ouro_shards_degraded{instance="n1"}', values: "0x9 1x90"}
+      - {series: 'ouro_shard_largest_bytes{instance="n1"}', values: "0x9 5000000000x90"}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: OuroShardUnavailable}
+      - eval_time: 80m
+        alertname: OuroShardUnavailable
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, state: leaderless}
+            exp_annotations:
+              summary: Shards on n1 have no leader
+              fix: Start the nodes that are down; see ouro bucket shards
+      - {eval_time: 10m, alertname: OuroShardReplicaOut}
+      - eval_time: 80m
+        alertname: OuroShardReplicaOut
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: Shard replicas on n1 have stopped or are not readmitted
+              fix: Run ouro doctor for the reason
+      - {eval_time: 10m, alertname: OuroShardDegraded}
+      - eval_time: 80m
+        alertname: OuroShardDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: Shards led by n1 lack a voter
+              fix: Start the node that is down, or declare it lost
+      - {eval_time: 10m, alertname: OuroShardLarge}
+      - eval_time: 80m
+        alertname: OuroShardLarge
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: A shard led by n1 has more than 4 GiB
+              fix: Delete keys, or copy the bucket into one with more shards

@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found corrupt data on its disk"
           fix: "Stop the node and run ouro engine verify. Replace the disk if it is failing"
+      - alert: OuroMasterKeysInvalid
+        expr: ouro_encryption_key_error > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its master keys and may not restart"
+          fix: "See ouro encryption status, correct the key file or command, and run ouro config reload"
       - alert: OuroStorageRefusesWrites
         expr: ouro_storage_pressure_ratio >= 1
         for: 1m
@@ -117,3 +124,89 @@ groups:
         annotations:
           summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           fix: "Check the disk's latency and utilization"
+
+  - name: ouro-tls
+    rules:
+      - alert: OuroCertificateExpiring
+        expr: |
+          ouro_tls_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (ouro_tls_certificate_expiry_timestamp_seconds - ouro_tls_certificate_start_timestamp_seconds) / 4,
+            30 * 86400) >= 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateExpired
+        expr: ouro_tls_certificate_expiry_timestamp_seconds < time()
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has expired"
+          fix: "Renew it. The node reloads the file by itself"
+      - alert: OuroCertificateReloadFailing
+        expr: ouro_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS files of {{ $labels.instance }} are invalid, so it would not start again"
+          fix: "Run ouro doctor for the reason"
+
+  - name: ouro-access
+    rules:
+      - alert: OuroGrantsNotCurrent
+        expr: ouro_auth_grants_current == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses credentials, because its grants are not current"
+          fix: "Restore its connection to the metadata leader; see ouro cluster status"
+      - alert: OuroAccessDenials
+        expr: sum by (job, instance) (rate(ouro_auth_refusals_total{code=~"unauthenticated|forbidden"}[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps denying requests"
+          fix: "Find the source and the token in the node's audit log"
+      - alert: OuroAuthPermissive
+        expr: ouro_auth_mode{mode="permissive"} == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been serving clients without credentials for a day"
+          fix: "Set auth to required once ouro auth status shows no new anonymous requests"
+      - alert: OuroAuditRecordsDropped
+        expr: increase(ouro_audit_records_total{outcome="dropped"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped records of its {{ $labels.log }} audit log"
+          fix: "Check the disk of audit_dir; ouro doctor shows write errors"
+
+  - name: ouro-shards
+    rules:
+      - alert: OuroShardUnavailable
+        expr: ouro_shard_replicas{state="leaderless"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards on {{ $labels.instance }} have no leader"
+          fix: "Start the nodes that are down; see ouro bucket shards"
+      - alert: OuroShardReplicaOut
+        expr: sum without (state) (ouro_shard_replicas{state=~"forgot|stopped"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard replicas on {{ $labels.instance }} have stopped or are not readmitted"
+          fix: "Run ouro doctor for the reason"
+      - alert: OuroShardDegraded
+        expr: ouro_shards_degraded > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shards led by {{ $labels.instance }} lack a voter"
+          fix: "Start the node that is down, or declare it lost"
+      - alert: OuroShardLarge
+        expr: ouro_shard_largest_bytes > 4 * 2 ^ 30
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard led by {{ $labels.instance }} has more than 4 GiB"
+          fix: "Delete keys, or copy the bucket into one with more shards"

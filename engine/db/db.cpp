@@ -69,8 +69,14 @@ void DbImpl::update_state(UniqueFunction<void(ReadState&)> change) {
 void DbImpl::share_memory(const ReadState& next) {
   std::size_t taken = options_.memtable_bytes + pages_->bytes_max() + next.version->memory();
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
+  taken += lent_memory_.load();
   const std::size_t budget = options_.memory_bytes;
   store_.cache.set_capacity(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
+}
+
+void DbImpl::lend_memory(std::size_t bytes) {
+  lent_memory_.store(bytes);
+  update_state([](ReadState&) {});
 }
 
 std::shared_ptr<Memtable> DbImpl::new_memtable() const {

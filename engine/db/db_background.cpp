@@ -71,6 +71,21 @@ Status DbImpl::flush_sync() {
   return flushed;
 }
 
+Status DbImpl::renew_logs() {
+  std::uint64_t first_new = 0;
+  {
+    const std::lock_guard lock(write_mutex_);
+    if (blocked()) return closed();
+    if (Status switched = switch_memtable_locked(); !switched) return switched;
+    first_new = log_->header().number;
+  }
+  while (oldest_log() < first_new)
+    if (Status flushed = flush_one(); !flushed) return flushed;
+  schedule_compaction();
+  const std::lock_guard lock(manifest_mutex_);
+  return failed() ? Status(closed()) : renew_manifest_locked();
+}
+
 // Makes an edit durable, then visible. `flushed` is the memtable that its files replace.
 Status DbImpl::install(const VersionEdit& edit, const Generation* flushed) {
   const std::lock_guard lock(manifest_mutex_);
@@ -140,14 +155,20 @@ Status DbImpl::rotate_manifest_locked() {
   const std::uint64_t limit =
       std::max<std::uint64_t>(options_.manifest_bytes, 2 * manifest_->first_size());
   if (manifest_->size() <= limit) return {};
+  Status renewed = renew_manifest_locked();
+  if (renewed || next_manifest_) return renewed;  // set if CURRENT may name either one
+  // The old one goes on; the next edit tries again.
+  note_background_error(renewed);
+  return {};
+}
+
+Status DbImpl::renew_manifest_locked() {
   const std::uint64_t number = new_number();
   manifest_state_.next_file_number = next_file_number_.load();
   auto manifest = Manifest::create(files_, options_.directory, number, manifest_state_);
   if (!manifest) {
-    // The old one goes on; the next edit tries again.
     static_cast<void>(files_.remove(manifest_path(options_.directory, number)));
-    note_background_error(manifest.error());
-    return {};
+    return manifest.error();
   }
   if (Status current = (*manifest)->make_current(files_, options_.directory); !current) {
     next_manifest_ = std::move(*manifest);

@@ -75,12 +75,14 @@ class DbImpl final : public Db, public Maintenance {
   Stats stats() const override;
 
   void manage(MaintenancePolicy policy) override;
+  void lend_memory(std::size_t bytes) override;
   Health health() const override;
   Status resume() override;
   void stop_resuming() override;
   std::vector<std::uint64_t> table_files() const override;
   Result<Reclaimed> reclaim(std::uint64_t number, const ReclaimOptions& options) override;
   bool take_scan_cleanup_request() override;
+  Status renew_logs() override;
   Result<Damage> assess(std::uint64_t number) override;
   Status quarantine(const Damage& damage, bool expire_snapshots) override;
 
@@ -189,6 +191,7 @@ class DbImpl final : public Db, public Maintenance {
   Status log_edit_locked(const ManifestEdit& edit);
   void publish_version(std::shared_ptr<const Version> version, const Generation* flushed);
   Status rotate_manifest_locked();
+  Status renew_manifest_locked();
 
   // Compaction (db_compaction.cpp); those with "locked" hold the compaction lock, and those that
   // take it let go of it during each step.
@@ -236,6 +239,7 @@ class DbImpl final : public Db, public Maintenance {
   DbIdentity identity_{};
   TableStore store_;  // before all that holds table readers
   const std::shared_ptr<Lifeline> lifeline_ = std::make_shared<Lifeline>();
+  std::atomic<std::size_t> lent_memory_ = 0;
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
 
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database

@@ -2,93 +2,173 @@
 
 #include "net/http/http_codec.hpp"
 
-#include <boost/asio/connect.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/write.hpp>
-#include <boost/beast/http/basic_parser.hpp>
+#include <curl/curl.h>
+#include <poll.h>
 
+#include <algorithm>
 #include <array>
-#include <optional>
+#include <charconv>
+#include <system_error>
 
 namespace ouro::net {
 namespace {
 
-namespace asio = boost::asio;
-namespace http = boost::beast::http;
-using boost::system::error_code;
-using tcp = asio::ip::tcp;
+constexpr std::size_t response_head_max = 64 << 10;
 
-constexpr std::uint32_t response_head_max = 64 << 10;
-
-/// Beast's response parser, made to fill our struct. Not reusable.
-class ResponseParser final : public http::basic_parser<false> {
- public:
-  explicit ResponseParser(bool to_head_request) {
-    eager(true);
-    header_limit(response_head_max);
-    body_limit(http_response_body_max);
-    skip(to_head_request);
-  }
-
-  HttpClientResponse& response() { return response_; }
-
- private:
-  void on_response_impl(int status, boost::beast::string_view, int, error_code&) override {
-    response_.status = static_cast<unsigned>(status);
-  }
-  void on_field_impl(http::field, boost::beast::string_view name, boost::beast::string_view value,
-                     error_code&) override {
-    response_.fields.emplace_back(std::string(name), std::string(value));
-  }
-  std::size_t on_body_impl(boost::beast::string_view body, error_code&) override {
-    response_.body.append(body.data(), body.size());
-    return body.size();
-  }
-  std::size_t on_chunk_body_impl(std::uint64_t, boost::beast::string_view body,
-                                 error_code& error) override {
-    return on_body_impl(body, error);
-  }
-  void on_body_init_impl(const boost::optional<std::uint64_t>& size, error_code&) override {
-    if (size) response_.body.reserve(std::min<std::uint64_t>(*size, 1 << 20));
-  }
-  void on_request_impl(http::verb, boost::beast::string_view, boost::beast::string_view, int,
-                       error_code&) override {}
-  void on_header_impl(error_code&) override {}
-  void on_chunk_header_impl(std::uint64_t, boost::beast::string_view, error_code&) override {}
-  void on_finish_impl(error_code&) override {}
-
-  HttpClientResponse response_;
+/// The state of one request, shared with libcurl's callbacks.
+struct Transfer {
+  const HttpClientRequest& request;
+  HttpClientResponse response{};
+  std::size_t head_size = 0;
+  bool head_complete = false;
+  bool too_large = false;
+  bool sent = false;  ///< From here on the server may have received the request.
 };
 
-std::string name_of(const HttpClientRequest& request) {
-  return request.method + " http://" + request.host + ":" + std::to_string(request.port) +
-         request.target;
+bool is_read(const HttpClientRequest& request) {
+  return request.method == "GET" || request.method == "HEAD";
+}
+
+std::string_view without_blanks(std::string_view text) {
+  constexpr std::string_view blanks = " \t\r\n";
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
+  return text.substr(0, text.find_last_not_of(blanks) + 1);
+}
+
+std::size_t on_head_line(const char* data, std::size_t, std::size_t size, void* state) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  HttpClientResponse& response = transfer.response;
+  transfer.head_size += size;
+  transfer.too_large = transfer.head_size > response_head_max;
+  if (transfer.too_large) return 0;
+  if (transfer.head_complete) return size;  // a trailer
+  const std::string_view line = without_blanks({data, size});
+  if (line.starts_with("HTTP/")) {
+    const std::string_view status = line.substr(line.find(' ') + 1);
+    response = {};
+    std::from_chars(status.data(), status.data() + status.size(), response.status);
+  } else if (line.empty()) {
+    transfer.head_complete = response.status / 100 != 1 || response.status == 101;
+  } else if (const std::size_t colon = line.find(':'); colon != line.npos) {
+    response.fields.emplace_back(line.substr(0, colon), without_blanks(line.substr(colon + 1)));
+  }
+  return size;
+}
+
+std::size_t on_body_bytes(const char* data, std::size_t, std::size_t size, void* state) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  transfer.too_large = transfer.response.body.size() + size > transfer.request.response_body_max;
+  if (transfer.too_large) return 0;
+  transfer.response.body.append(data, size);
+  return size;
+}
+
+/// Called before each attempt. libcurl resends a request whose reused connection died, and has no
+/// option against it, so the second attempt at a write is aborted here.
+int on_connected(void* state, char*, char*, int, int) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  const bool again = std::exchange(transfer.sent, true);
+  return again && !is_read(transfer.request) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+}
+
+std::string bracketed(const std::string& host) {
+  return host.find(':') != host.npos ? "[" + host + "]" : host;
+}
+
+std::string origin_of(const HttpClientRequest& request) {
+  return (request.tls ? "https://" : "http://") + bracketed(request.host) + ":" +
+         std::to_string(request.port);
 }
 
 Error failure(const HttpClientRequest& request, ErrorCode code, const std::string& what) {
-  return Error{code, name_of(request) + ": " + what};
+  return Error{code, request.method + " " + origin_of(request) + request.target + ": " + what};
 }
 
 bool is_clean(const HttpClientRequest& request) {
   for (const auto& [name, value] : request.fields)
     if (!is_token(name) || has_control(value)) return false;
-  return is_token(request.method) && !has_control(request.host) && !request.target.empty() &&
+  // These would make libcurl read another host out of the URL.
+  const bool plain_host =
+      !has_control(request.host) && request.host.find_first_of("/?#@[]\\ \t") == std::string::npos;
+  return is_token(request.method) && plain_host && !request.target.empty() &&
          !has_control(request.target) && request.target.find_first_of(" \t") == std::string::npos;
 }
 
-std::string encode_head(const HttpClientRequest& request) {
-  const bool ipv6 = request.host.find(':') != std::string::npos;
-  std::string head = request.method + " " + request.target + " HTTP/1.1\r\nHost: ";
-  head += ipv6 ? "[" + request.host + "]" : request.host;
-  head += ":" + std::to_string(request.port) + "\r\n";
-  for (const auto& [name, value] : request.fields) head.append(name + ": " + value + "\r\n");
-  if (!request.body.empty() || request.method == "PUT" || request.method == "POST")
-    head += "Content-Length: " + std::to_string(request.body.size()) + "\r\n";
-  return head + "\r\n";
+/// The request's header lines, and the removal of those that libcurl adds by itself.
+class HeaderList {
+ public:
+  explicit HeaderList(const HttpClientRequest& request) {
+    add("Host: " + host_field(request));
+    for (const auto& [name, value] : request.fields)
+      add(std::string(name).append(without_blanks(value).empty() ? ";" : ": ").append(value));
+    for (const char* const unwanted : {"Accept:", "Content-Type:", "Expect:"}) add(unwanted);
+  }
+  ~HeaderList() { curl_slist_free_all(lines_); }
+  HeaderList(const HeaderList&) = delete;
+  HeaderList& operator=(const HeaderList&) = delete;
+
+  curl_slist* get() const { return lines_; }
+
+ private:
+  void add(const std::string& line) {
+    if (curl_slist* const longer = curl_slist_append(lines_, line.c_str())) lines_ = longer;
+  }
+
+  curl_slist* lines_ = nullptr;
+};
+
+/// In TLS 1.3 a server rejects a client certificate after the client's handshake has finished, so
+/// libcurl reports a failed read. Only OpenSSL's text names the alert.
+bool is_certificate_alert(std::string_view detail) {
+  return detail.find("alert") != detail.npos &&
+         (detail.find("certificate") != detail.npos || detail.find("unknown ca") != detail.npos);
+}
+
+/// Why a request failed of which nothing was sent.
+Error failure_before_sending(const HttpClientRequest& request, CURLcode code,
+                             const std::string& detail) {
+  switch (code) {
+    case CURLE_PEER_FAILED_VERIFICATION:
+      return failure(request, ErrorCode::untrusted,
+                     "cannot verify the server's certificate: " + detail);
+    case CURLE_SSL_CACERT_BADFILE:
+      return failure(request, ErrorCode::invalid_argument, "cannot use the CA file: " + detail);
+    case CURLE_SSL_CERTPROBLEM:
+      return failure(request, ErrorCode::invalid_argument,
+                     "cannot use the client certificate: " + detail);
+    case CURLE_SSL_CONNECT_ERROR:
+      return failure(request, ErrorCode::unreachable,
+                     "the TLS handshake failed (does this port serve HTTPS?): " + detail);
+    case CURLE_OPERATION_TIMEDOUT:
+      return failure(request, ErrorCode::unreachable, "no connection in time");
+    default:
+      return failure(request, ErrorCode::unreachable, "cannot connect: " + detail);
+  }
+}
+
+Error failure_of(const Transfer& transfer, CURLcode code, const std::string& detail) {
+  const HttpClientRequest& request = transfer.request;
+  if (transfer.head_size == 0 && is_certificate_alert(detail))
+    return failure(request, ErrorCode::untrusted,
+                   "the server does not accept the client certificate: " + detail);
+  if (!transfer.sent) return failure_before_sending(request, code, detail);
+  if (transfer.too_large || code == CURLE_FILESIZE_EXCEEDED)
+    return failure(request, ErrorCode::unsupported, "the answer is too large");
+  if (code == CURLE_OPERATION_TIMEDOUT)
+    return failure(request, ErrorCode::timeout, "no answer in time");
+  if (code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY)
+    return failure(request, ErrorCode::corruption, "the answer is not HTTP/1.1: " + detail);
+  const bool closed = code == CURLE_OK || code == CURLE_ABORTED_BY_CALLBACK;
+  return failure(request, ErrorCode::connection_lost,
+                 "the connection broke before the answer: " + (closed ? "end of file" : detail));
 }
 
 }  // namespace
+
+std::string host_field(const HttpClientRequest& request) {
+  const bool usual = request.port == (request.tls ? 443 : 80);
+  return bracketed(request.host) + (usual ? "" : ":" + std::to_string(request.port));
+}
 
 std::string_view HttpClientResponse::field(std::string_view name) const {
   for (const auto& [field_name, value] : fields)
@@ -98,159 +178,109 @@ std::string_view HttpClientResponse::field(std::string_view name) const {
 
 class HttpClient::Impl {
  public:
+  Impl() = default;
+  ~Impl() { curl_easy_cleanup(handle_); }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
   Result<HttpClientResponse> send(const HttpClientRequest& request) {
-    deadline_ = std::chrono::steady_clock::now() + request.timeout;
-    if (!is_reusable(request)) {
-      const Status connected = connect(request);
-      if (!connected) return connected.error();
-    }
-    Result<HttpClientResponse> response = exchange(request);
-    if (!response || !keep_) disconnect();
-    return response;
+    static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+    if (handle_ == nullptr && initialized == CURLE_OK) handle_ = curl_easy_init();
+    if (handle_ == nullptr) return failure(request, ErrorCode::unreachable, "cannot start libcurl");
+    Transfer transfer{request};
+    const HeaderList headers(request);
+    rejected_ = CURLE_OK;
+    detail_.front() = '\0';
+    set_connection(request);
+    set_request(request, headers);
+    set_callbacks(transfer);
+    if (request.tls) set_tls(*request.tls);
+    const CURLcode code = rejected_ == CURLE_OK ? curl_easy_perform(handle_) : rejected_;
+    const std::string detail = code == CURLE_OK ? "" : detail_of(code);
+    curl_easy_reset(handle_);  // drops the pointers to this request and keeps the connection
+    if (code != CURLE_OK || !transfer.head_complete) return failure_of(transfer, code, detail);
+    return std::move(transfer.response);
   }
 
  private:
-  /// Runs what was started. False if the deadline came first; everything is cancelled then.
-  bool run() {
-    loop_.restart();
-    loop_.run_until(deadline_);
-    if (loop_.stopped()) return true;
-    disconnect();
-    resolver_.cancel();
-    loop_.run();
-    return false;
+  /// A request is not sent if libcurl rejects any option, because most of them are safeguards.
+  template <class Value>
+  void set(CURLoption option, Value value) {
+    const CURLcode code = curl_easy_setopt(handle_, option, value);
+    if (code != CURLE_OK) rejected_ = code;
   }
 
-  void disconnect() {
-    error_code ignored;
-    socket_.close(ignored);
+  /// An idle connection is readable once the server has closed it. libcurl takes a pending TLS
+  /// close_notify for a sign of life, and a write on such a connection has an unknown outcome.
+  bool idle_connection_closed() const {
+    curl_socket_t socket = CURL_SOCKET_BAD;
+    curl_easy_getinfo(handle_, CURLINFO_ACTIVESOCKET, &socket);
+    pollfd idle{socket, POLLIN, 0};
+    return socket != CURL_SOCKET_BAD && ::poll(&idle, 1, 0) != 0;
   }
 
-  /// The server may have closed the connection meanwhile; then it is readable.
-  bool is_reusable(const HttpClientRequest& request) {
-    if (!socket_.is_open() || request.host != host_ || request.port != port_) return false;
-    char byte = 0;
-    error_code error;
-    socket_.non_blocking(true, error);
-    if (!error) socket_.receive(asio::buffer(&byte, 1), asio::socket_base::message_peek, error);
-    return error == asio::error::would_block;
+  void set_connection(const HttpClientRequest& request) {
+    std::string url = origin_of(request);
+    if (const std::size_t zone = url.find('%'); zone != url.npos) url.insert(zone + 1, "25");
+    set(CURLOPT_URL, url.c_str());
+    set(CURLOPT_PROXY, "");
+    set(CURLOPT_NETRC, long{CURL_NETRC_IGNORED});
+    set(CURLOPT_FOLLOWLOCATION, 0L);
+    set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_MAXCONNECTS, 1L);
+    set(CURLOPT_FRESH_CONNECT, idle_connection_closed() ? 1L : 0L);
+    set(CURLOPT_TIMEOUT_MS, std::max<long>(request.timeout.count(), 1));
   }
 
-  Status connect(const HttpClientRequest& request) {
-    disconnect();
-    host_ = request.host;
-    port_ = request.port;
-    error_code result;
-    resolver_.async_resolve(
-        host_, std::to_string(port_),
-        [this, &result](const error_code& error, const tcp::resolver::results_type& found) {
-          result = error;
-          if (error) return;
-          asio::async_connect(
-              socket_, found,
-              [&result](const error_code& refused, const tcp::endpoint&) { result = refused; });
-        });
-    if (!run()) return failure(request, ErrorCode::unreachable, "no connection in time");
-    if (result) {
-      disconnect();
-      return failure(request, ErrorCode::unreachable, "cannot connect: " + result.message());
+  void set_request(const HttpClientRequest& request, const HeaderList& headers) {
+    set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+    set(CURLOPT_REQUEST_TARGET, request.target.c_str());  // verbatim: ".." is part of a key
+    set(CURLOPT_HTTPHEADER, headers.get());
+    if (request.method == "HEAD") return set(CURLOPT_NOBODY, 1L);
+    set(CURLOPT_MAXFILESIZE_LARGE, static_cast<curl_off_t>(request.response_body_max));
+    if (request.body.empty() && request.method != "PUT" && request.method != "POST") return;
+    set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+    set(CURLOPT_POSTFIELDS, request.body.data());
+  }
+
+  void set_callbacks(Transfer& transfer) {
+    set(CURLOPT_ERRORBUFFER, detail_.data());
+    set(CURLOPT_HEADERFUNCTION, on_head_line);
+    set(CURLOPT_HEADERDATA, &transfer);
+    set(CURLOPT_WRITEFUNCTION, on_body_bytes);
+    set(CURLOPT_WRITEDATA, &transfer);
+    set(CURLOPT_PREREQFUNCTION, on_connected);
+    set(CURLOPT_PREREQDATA, &transfer);
+  }
+
+  void set_tls(const HttpClientTls& tls) {
+    set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
+    set(CURLOPT_SSL_VERIFYPEER, 1L);
+    set(CURLOPT_SSL_VERIFYHOST, 2L);
+    set(CURLOPT_SSL_SESSIONID_CACHE, 0L);  // a resumed session verifies no certificate
+    if (!tls.ca_file.empty()) {
+      set(CURLOPT_CAINFO, tls.ca_file.c_str());
+      set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // or the system's CAs stay trusted
+      set(CURLOPT_CA_CACHE_TIMEOUT, 0L);                       // the file may be replaced
     }
-    error_code ignored;
-    socket_.set_option(tcp::no_delay(true), ignored);
-    return {};
+    if (tls.cert_file.empty()) return;
+    set(CURLOPT_SSLCERT, tls.cert_file.c_str());
+    set(CURLOPT_SSLKEY, (tls.key_file.empty() ? tls.cert_file : tls.key_file).c_str());
+    set(CURLOPT_KEYPASSWD, "");  // an encrypted key fails instead of prompting
   }
 
-  /// Writes and reads side by side: a server may answer, and stop reading, before it has all.
-  Result<HttpClientResponse> exchange(const HttpClientRequest& request) {
-    const std::string head = encode_head(request);
-    const std::array<asio::const_buffer, 2> pieces = {asio::buffer(head),
-                                                      asio::buffer(request.body)};
-    keep_ = false;
-    bool written = false;
-    asio::async_write(socket_, pieces, [&written](const error_code& error, std::size_t) {
-      written = !error;  // if it failed, the answer may still say why
-    });
-    input_.clear();
-    read_error_ = error_code();
-    parser_.emplace(request.method == "HEAD");
-    head_request_ = request.method == "HEAD";
-    read();
-    if (!run()) return failure(request, ErrorCode::timeout, "no answer in time");
-    if (!parser_->is_done() || read_error_) return broken(request);
-    keep_ = written && parser_->keep_alive();
-    return std::move(parser_->response());
+  std::string detail_of(CURLcode code) const {
+    long system_error = 0;
+    curl_easy_getinfo(handle_, CURLINFO_OS_ERRNO, &system_error);
+    if (code == CURLE_COULDNT_CONNECT && system_error != 0)
+      return std::generic_category().message(static_cast<int>(system_error));
+    return detail_.front() != '\0' ? detail_.data() : curl_easy_strerror(code);
   }
 
-  Error broken(const HttpClientRequest& request) const {
-    if (read_error_ == http::error::body_limit || read_error_ == http::error::header_limit)
-      return failure(request, ErrorCode::unsupported, "the answer is too large");
-    if (read_error_.category() == http::make_error_code(http::error::bad_value).category() &&
-        read_error_ != http::error::partial_message && read_error_ != http::error::end_of_stream)
-      return failure(request, ErrorCode::corruption,
-                     "the answer is not HTTP/1.1: " + read_error_.message());
-    return failure(request, ErrorCode::connection_lost,
-                   "the connection broke before the answer: " + read_error_.message());
-  }
-
-  void read() {
-    socket_.async_read_some(asio::buffer(chunk_),
-                            [this](const error_code& error, std::size_t count) {
-                              if (error) return on_end(error);
-                              input_.append(chunk_.data(), count);
-                              if (parse()) read();
-                            });
-  }
-
-  void on_end(const error_code& error) {
-    read_error_ = error;
-    if (error != asio::error::eof || !parser_->got_some()) return stop_writing();
-    read_error_ = error_code();
-    parser_->put_eof(read_error_);
-    stop_writing();
-  }
-
-  /// True while more must be read.
-  bool parse() {
-    std::size_t used = 0;
-    while (used < input_.size() || parser_->is_done()) {
-      if (parser_->is_done()) {
-        if (parser_->response().status / 100 != 1 || parser_->response().status == 101) break;
-        parser_.emplace(head_request_);  // an interim response: the real one follows
-        continue;
-      }
-      error_code error;
-      const asio::const_buffer rest(input_.data() + used, input_.size() - used);
-      used += parser_->put(rest, error);
-      if (error == http::error::need_more) break;
-      if (error) {
-        read_error_ = error;
-        break;
-      }
-    }
-    input_.erase(0, used);
-    if (!read_error_ && !parser_->is_done()) return true;
-    stop_writing();
-    return false;
-  }
-
-  /// The answer is there or will not come: what is not yet written is of no use.
-  void stop_writing() {
-    error_code ignored;
-    socket_.cancel(ignored);
-  }
-
-  asio::io_context loop_{1};
-  tcp::resolver resolver_{loop_};
-  tcp::socket socket_{loop_};
-  std::string host_;
-  std::uint16_t port_ = 0;
-  std::chrono::steady_clock::time_point deadline_;
-  std::optional<ResponseParser> parser_;
-  bool head_request_ = false;
-  bool keep_ = false;
-  error_code read_error_;
-  std::string input_;
-  std::array<char, 64 << 10> chunk_{};
+  CURL* handle_ = nullptr;
+  CURLcode rejected_ = CURLE_OK;
+  std::array<char, CURL_ERROR_SIZE> detail_{};
 };
 
 HttpClient::HttpClient() : impl_(std::make_unique<Impl>()) {}

@@ -6,12 +6,23 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 namespace ouro::net {
+
+/// The default limit of a response's body. Its head may have 64 KiB.
+constexpr std::uint64_t http_response_body_max = 64ULL << 20;
+
+/// PEM files for HTTPS. The server's certificate and host name are always verified.
+struct HttpClientTls {
+  std::string ca_file{};    ///< The only CAs to trust. Empty: the system's.
+  std::string cert_file{};  ///< A client certificate, followed by its chain. May be empty.
+  std::string key_file{};   ///< Its private key. Empty: the key is in `cert_file`.
+};
 
 struct HttpClientRequest {
   std::string method = "GET";
@@ -22,6 +33,8 @@ struct HttpClientRequest {
   std::vector<std::pair<std::string, std::string>> fields;
   std::string body;
   std::chrono::milliseconds timeout = std::chrono::seconds(30);  ///< From connect to last byte.
+  std::optional<HttpClientTls> tls{};                            ///< Absent: plain HTTP.
+  std::uint64_t response_body_max = http_response_body_max;
 };
 
 struct HttpClientResponse {
@@ -33,10 +46,13 @@ struct HttpClientResponse {
   std::string_view field(std::string_view name) const;
 };
 
-/// Responses larger than this (body; head 64 KiB) are refused.
-constexpr std::uint64_t http_response_body_max = 64ULL << 20;
+/// The Host field that is sent with a request.
+std::string host_field(const HttpClientRequest& request);
 
 /// A connection that is kept for the next request to the same host and port. One thread at a time.
+///
+/// Built on libcurl. It sends the target verbatim, follows no redirect, ignores proxy variables and
+/// .netrc, and never resends a request other than GET or HEAD.
 class HttpClient {
  public:
   HttpClient();
@@ -47,7 +63,7 @@ class HttpClient {
   /// Blocks until the answer is there. Errors: invalid_argument (a line break in the request's
   /// strings), unreachable (nobody accepted the connection: nothing was asked), timeout and
   /// connection_lost (the outcome is not known), corruption (the answer is not HTTP), unsupported
-  /// (it is too large).
+  /// (it is too large), untrusted (a certificate was rejected: nothing was asked).
   Result<HttpClientResponse> send(const HttpClientRequest& request);
 
  private:

@@ -161,10 +161,11 @@ class HeadParser final : public http::basic_parser<true> {
   }
 
   void check_target() {
-    constexpr std::string_view scheme = "http://";
     std::string_view& target = head_.target;
     if (target.front() == '/') return;
     if (target == "*" && head_.method == HttpMethod::options) return;
+    const std::string_view scheme =
+        same_token(target.substr(0, 5), "https") ? "https://" : "http://";
     if (!same_token(target.substr(0, scheme.size()), scheme)) {
       reason_ = "the request target must start with a slash";
       return;

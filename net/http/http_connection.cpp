@@ -23,16 +23,14 @@ constexpr std::size_t batch_max = 256 << 10;
 /// Enough for a client that sends the whole of a value that is too large before it reads why: a
 /// connection closed on unread bytes would be reset, and the answer lost.
 constexpr std::size_t linger_bytes_max = 16 << 20;
-/// Whoever connected just before the server stopped has this time for a request.
-constexpr Duration last_call = std::chrono::milliseconds(250);
 constexpr unsigned empty_lines_max = 8;
 
 }  // namespace
 
-HttpConnection::HttpConnection(std::shared_ptr<HttpConnections> shared,
-                               asio::ip::tcp::socket socket)
+HttpConnection::HttpConnection(std::shared_ptr<HttpConnections> shared, Stream stream)
     : shared_(std::move(shared)),
-      socket_(std::move(socket)),
+      stream_(std::move(stream)),
+      peer_{stream_.remote_address(), stream_.tls() != nullptr},
       buffer_(std::make_unique_for_overwrite<char[]>(request_buffer_size)),
       capacity_(request_buffer_size),
       scanner_(shared_->options.limits),
@@ -40,9 +38,11 @@ HttpConnection::HttpConnection(std::shared_ptr<HttpConnections> shared,
       linger_left_(linger_bytes_max) {
   index_ = shared_->open.size();
   shared_->open.push_back(this);
+  if (peer_.tls && stream_.tls()->identity())
+    peer_.certificate_name = stream_.tls()->identity()->user;
   error_code ignored;  // a connection that is broken already fails its first read
-  socket_.non_blocking(true, ignored);
-  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  stream_.socket().non_blocking(true, ignored);
+  stream_.socket().set_option(asio::ip::tcp::no_delay(true), ignored);
 }
 
 HttpConnection::~HttpConnection() { close(); }
@@ -61,8 +61,10 @@ void HttpConnection::close() {
   error_code ignored;
   // Without chunked encoding, only a reset tells the client that the body is incomplete.
   if (unframed_ && (source_ || !batch_.empty()))
-    socket_.set_option(asio::socket_base::linger(true, 0), ignored);
-  socket_.close(ignored);
+    stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
+  else
+    stream_.notify_close();
+  stream_.close();
   parked_.reset();
   if (source_) std::exchange(source_, nullptr)->stop(HttpStop::client_gone);
   shared_->open[index_] = shared_->open.back();
@@ -76,14 +78,9 @@ bool HttpConnection::is_idle() const {
 }
 
 /// A request may lie in the socket and nobody has looked yet: to close then would cut it off.
-bool HttpConnection::has_unread() const {
-  error_code error;
-  return socket_.available(error) > 0 && !error;
-}
-
 void HttpConnection::finish() {
   if (source_) source_->stop(HttpStop::shutdown);
-  if (is_idle() && !has_unread()) close();
+  if (is_idle() && !stream_.has_unread()) close();
 }
 
 void HttpConnection::sweep(Instant now) {
@@ -177,6 +174,7 @@ bool HttpConnection::step_head() {
 
 bool HttpConnection::on_head(std::string_view bytes) {
   request_.head.route = nullptr;
+  request_.head.peer = &peer_;
   if (const auto problem = parse_head(bytes, request_.head, traits_)) return refuse(*problem);
   const HttpHead& head = request_.head;
   request_.received = now_;
@@ -302,7 +300,7 @@ void HttpConnection::begin_stream(std::shared_ptr<HttpBodySource> source) {
   // A client that vanished without a word is given up once what was sent stays unacknowledged.
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(shared_->options.write_stall);
   const int milliseconds = static_cast<int>(patience.count());
-  setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds,
+  setsockopt(stream_.socket().native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds,
              sizeof milliseconds);
   source_ = std::move(source);
   if (shared_->finishing) source_->stop(HttpStop::shutdown);
@@ -345,18 +343,18 @@ bool HttpConnection::step_stream() {
 void HttpConnection::watch_client() {
   if (watching_ || end_ - begin_ >= request_buffer_size) return;
   watching_ = true;
-  socket_.async_wait(asio::ip::tcp::socket::wait_read,
-                     [self = shared_from_this()](const error_code&) {
-                       self->watching_ = false;
-                       if (self->phase_ == Phase::streaming) self->read_ahead();
-                     });
+  stream_.socket().async_wait(asio::ip::tcp::socket::wait_read,
+                              [self = shared_from_this()](const error_code&) {
+                                self->watching_ = false;
+                                if (self->phase_ == Phase::streaming) self->read_ahead();
+                              });
 }
 
 void HttpConnection::read_ahead() {
   if (end_ == capacity_) make_room(end_ - begin_, 1);
   error_code error;
   const std::size_t count =
-      socket_.read_some(asio::mutable_buffer(buffer_.get() + end_, capacity_ - end_), error);
+      stream_.read_some(asio::mutable_buffer(buffer_.get() + end_, capacity_ - end_), error);
   if (error == asio::error::would_block) return watch_client();
   on_read(error, count);
 }
@@ -377,19 +375,19 @@ bool HttpConnection::flush() {
   if (phase_ == Phase::closed || writing_ || batch_.empty()) return false;
   while (!batch_.empty()) {
     error_code error;
-    const std::size_t count = socket_.write_some(batch_.buffers(), error);
+    const std::size_t count = stream_.write_some(batch_.buffers(), error);
     if (error == asio::error::would_block || error == asio::error::try_again) {
       writing_ = true;
       write_deadline_ = now_ + shared_->options.write_stall;
       if (taken_.since == Instant()) taken_.since = now_;
-      socket_.async_wait(asio::ip::tcp::socket::wait_write,
-                         [self = shared_from_this()](const error_code& failure) {
-                           self->writing_ = false;
-                           if (self->phase_ == Phase::closed) return;
-                           if (failure) return self->close();
-                           self->now_ = self->shared_->clock.now();
-                           self->run();
-                         });
+      stream_.socket().async_wait(asio::ip::tcp::socket::wait_write,
+                                  [self = shared_from_this()](const error_code& failure) {
+                                    self->writing_ = false;
+                                    if (self->phase_ == Phase::closed) return;
+                                    if (failure) return self->close();
+                                    self->now_ = self->shared_->clock.now();
+                                    self->run();
+                                  });
       return false;
     }
     if (error) {
@@ -409,7 +407,7 @@ void HttpConnection::await_input() {
   if (last_ && phase_ == Phase::head) return linger();
   if (reading_) return;
   if (phase_ == Phase::head) {
-    if (shared_->finishing && is_idle() && !has_unread()) return close();
+    if (shared_->finishing && is_idle() && !stream_.has_unread()) return close();
     if (end_ == capacity_) make_room(end_ - begin_, 1);
   }
   if (phase_ == Phase::body && begin_ == end_) begin_ = end_ = body_begin_;
@@ -440,7 +438,7 @@ void HttpConnection::read() {
   if (phase_ == Phase::lingering) target = asio::mutable_buffer(buffer_.get(), capacity_);
   if (!direct.empty()) target = asio::mutable_buffer(direct.data(), direct.size());
   reading_ = true;
-  socket_.async_read_some(target, [self = shared_from_this(), into_body = !direct.empty()](
+  stream_.async_read_some(target, [self = shared_from_this(), into_body = !direct.empty()](
                                       const error_code& error, std::size_t count) {
     self->reading_ = false;
     if (into_body && self->phase_ == Phase::body) {
@@ -469,8 +467,7 @@ void HttpConnection::on_read(const error_code& error, std::size_t count) {
 void HttpConnection::linger() {
   phase_ = Phase::lingering;
   deadline_ = now_ + shared_->options.linger;
-  error_code ignored;
-  socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+  stream_.shutdown_send();
   if (!reading_) read();
 }
 

@@ -8,6 +8,7 @@
 #include "net/http/http_body.hpp"
 #include "net/http/http_response.hpp"
 #include "net/http/http_server.hpp"
+#include "net/tls/stream.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -23,6 +24,9 @@
 namespace ouro::net {
 
 class HttpConnection;
+
+/// Whoever connected just before the server stopped has this time for a request.
+inline constexpr Duration last_call = std::chrono::milliseconds(250);
 
 /// What the connections of one server share.
 struct HttpConnections {
@@ -55,13 +59,17 @@ struct HttpConnections {
 /// Kept alive by its pending operation and by the task that answers. On the server's loop only.
 class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
  public:
-  HttpConnection(std::shared_ptr<HttpConnections> shared, asio::ip::tcp::socket socket);
+  HttpConnection(std::shared_ptr<HttpConnections> shared, Stream stream);
   ~HttpConnection();
 
   /// Begins to read requests.
   void start();
   /// Serves one monitoring request if it arrives promptly, and responds 503 otherwise; then closes.
   void start_over_limit(ConnectionLimit limit);
+  /// Responds 400 to plain HTTP on a port that requires TLS; then closes.
+  void start_without_tls();
+  /// Closes if the client's certificate has expired or `current` no longer accepts it.
+  void check_certificate(const std::shared_ptr<const TlsContext>& current, WallTime now);
   /// Closes if a deadline has passed or bytes come too slowly.
   void sweep(Instant now);
   /// Closes if no request is under way or has arrived; otherwise its response will be the last.
@@ -129,10 +137,10 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void on_read(const boost::system::error_code& error, std::size_t count);
   void linger();
   bool is_idle() const;
-  bool has_unread() const;
 
   std::shared_ptr<HttpConnections> shared_;
-  asio::ip::tcp::socket socket_;
+  Stream stream_;
+  HttpPeer peer_;
   Phase phase_ = Phase::head;
   bool running_ = false;  ///< run() is on the stack.
   bool reading_ = false;

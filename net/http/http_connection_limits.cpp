@@ -27,6 +27,22 @@ void HttpConnection::start_over_limit(ConnectionLimit limit) {
   run();
 }
 
+void HttpConnection::start_without_tls() {
+  now_ = shared_->clock.now();
+  refuse({.status = 400,
+          .code = "tls_required",
+          .detail = "this port requires TLS, and the request was plain HTTP: use https://"});
+  run();
+}
+
+void HttpConnection::check_certificate(const std::shared_ptr<const TlsContext>& current,
+                                       WallTime now) {
+  const auto seconds = static_cast<std::int64_t>(now / 1'000'000);
+  if (!peer_.tls || stream_.tls()->still_trusts_client(current, seconds)) return;
+  const auto self = shared_from_this();
+  close();
+}
+
 bool HttpConnection::refuse_over_limit() {
   const ConnectionLimit limit = *std::exchange(over_limit_, std::nullopt);
   shared_->note_rejected(limit);

@@ -1,7 +1,9 @@
 #include "net/http/http_server.hpp"
 
 #include "net/http/http_connection.hpp"
+#include "net/http/http_handshakes.hpp"
 #include "net/os/file_limit.hpp"
+#include "net/tls/tls_endpoint.hpp"
 #include "runtime/time_text.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -75,7 +77,11 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   Impl(tcp::acceptor acceptor, std::shared_ptr<HttpConnections> shared)
       : acceptor_(std::move(acceptor)),
         sweeper_(acceptor_.get_executor()),
-        shared_(std::move(shared)) {
+        shared_(std::move(shared)),
+        handshakes_(shared_->options, shared_->clock, [this](Stream* stream) {
+          if (stream != nullptr) serve(std::move(*stream));
+          shared_->closed->wake();
+        }) {
     error_code ignored;
     port_ = acceptor_.local_endpoint(ignored).port();
   }
@@ -91,6 +97,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
     const std::vector<HttpConnection*> open = shared_->open;
     for (HttpConnection* connection : open) connection->finish();
     admit_all();
+    handshakes_.expire_silent_at(shared_->clock.now() + last_call);
     error_code ignored;
     acceptor_.close(ignored);
   }
@@ -99,10 +106,12 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
     stop_accepting();
     closed_ = true;
     sweeper_.cancel();
+    handshakes_.close();
     while (!shared_->open.empty()) shared_->open.back()->close();
   }
 
   std::uint16_t port() const { return port_; }
+  std::size_t connection_count() const { return shared_->open.size() + handshakes_.size(); }
   HttpConnections& shared() { return *shared_; }
 
  private:
@@ -137,20 +146,46 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
     }
   }
 
+  static DescriptorRange range_of(tcp::socket& socket) {
+    return descriptor_range(socket.native_handle(), open_files_limit());
+  }
+
+  static ConnectionLimit limit_for(DescriptorRange range) {
+    return range == DescriptorRange::client ? ConnectionLimit::connections
+                                            : ConnectionLimit::open_files;
+  }
+
   void admit(tcp::socket socket) {
-    const std::size_t open = shared_->open.size();
-    const std::size_t most = shared_->options.connections_max;
-    const DescriptorRange range = descriptor_range(socket.native_handle(), open_files_limit());
-    const bool has_files = range == DescriptorRange::client;
-    const ConnectionLimit limit =
-        has_files ? ConnectionLimit::connections : ConnectionLimit::open_files;
-    if (open >= most + refusals_max || range == DescriptorRange::reserved)
-      return shared_->note_rejected(limit);
-    const auto connection = std::make_shared<HttpConnection>(shared_, std::move(socket));
-    if (open < most && has_files)
+    const DescriptorRange range = range_of(socket);
+    if (connection_count() >= shared_->options.connections_max + refusals_max ||
+        range == DescriptorRange::reserved)
+      return shared_->note_rejected(limit_for(range));
+    if (shared_->options.tls == nullptr) return serve(Stream(std::move(socket)));
+    handshakes_.add(std::move(socket));
+    if (shared_->finishing) handshakes_.expire_silent_at(shared_->clock.now() + last_call);
+  }
+
+  void serve(Stream stream) {
+    const DescriptorRange range = range_of(stream.socket());
+    const bool has_room =
+        shared_->open.size() < shared_->options.connections_max && range == DescriptorRange::client;
+    TlsEndpoint* const tls = shared_->options.tls;
+    const bool lacks_tls = tls != nullptr && stream.tls() == nullptr;
+    const auto connection = std::make_shared<HttpConnection>(shared_, std::move(stream));
+    if (lacks_tls && tls->required()) return connection->start_without_tls();
+    if (lacks_tls) tls->note_plain_connection();
+    if (has_room)
       connection->start();
     else
-      connection->start_over_limit(limit);
+      connection->start_over_limit(limit_for(range));
+  }
+
+  void sweep_tls(Instant now) {
+    handshakes_.sweep(now);
+    const std::shared_ptr<const TlsContext> current = shared_->options.tls->context();
+    const WallTime wall = shared_->clock.wall();
+    const std::vector<HttpConnection*> open = shared_->open;
+    for (HttpConnection* connection : open) connection->check_certificate(current, wall);
   }
 
   void schedule_sweep() {
@@ -165,6 +200,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   void sweep() {
     renew_date();
     const Instant now = shared_->clock.now();
+    if (shared_->options.tls != nullptr) sweep_tls(now);
     const std::vector<HttpConnection*> open = shared_->open;
     for (HttpConnection* connection : open) connection->sweep(now);
     if (std::exchange(accept_later_, false) && !shared_->finishing) accept();
@@ -180,6 +216,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   tcp::acceptor acceptor_;
   asio::steady_timer sweeper_;
   std::shared_ptr<HttpConnections> shared_;
+  HttpHandshakes handshakes_;
   std::uint16_t port_ = 0;
   WallTime date_second_ = 0;
   bool accept_later_ = false;
@@ -204,7 +241,7 @@ HttpServer::~HttpServer() { impl_->close(); }
 
 std::uint16_t HttpServer::port() const { return impl_->port(); }
 
-std::size_t HttpServer::connection_count() const { return impl_->shared().open.size(); }
+std::size_t HttpServer::connection_count() const { return impl_->connection_count(); }
 
 void HttpServer::say_farewell() { impl_->shared().parting = true; }
 
@@ -216,7 +253,7 @@ Task<void> HttpServer::stop(Instant deadline) {
   const std::shared_ptr<Impl> impl = impl_;
   impl->stop_accepting();
   HttpConnections& shared = impl->shared();
-  while (!shared.open.empty() && shared.clock.now() < deadline)
+  while (impl->connection_count() > 0 && shared.clock.now() < deadline)
     co_await shared.closed->wait_until(deadline);
   impl->close();
 }

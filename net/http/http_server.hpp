@@ -16,6 +16,8 @@
 
 namespace ouro::net {
 
+class TlsEndpoint;
+
 /// The limit that a new connection exceeds.
 enum class ConnectionLimit : std::uint8_t {
   connections,  ///< HttpServerOptions::connections_max.
@@ -48,6 +50,9 @@ struct HttpServerOptions {
   std::function<bool(const HttpHead&)> is_monitoring{};
   /// Called for each connection that is rejected. Must not wait.
   std::function<void(ConnectionLimit)> rejected{};
+  TlsEndpoint* tls = nullptr;  ///< Null: plain HTTP only. Outlives the server.
+  Duration handshake_timeout = std::chrono::seconds(5);
+  std::size_t handshakes_max = 256;  ///< Running at once; more wait for their turn.
 };
 
 /// Serves one handler. For use on the executor's loop only; creating it before the loop runs is

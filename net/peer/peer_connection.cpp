@@ -2,6 +2,8 @@
 
 #include "base/check.hpp"
 #include "net/peer/host_resolver.hpp"
+#include "net/peer/peer_keys.hpp"
+#include "net/tls/tls_endpoint.hpp"
 #include "runtime/hello.hpp"
 
 #include <boost/asio/connect.hpp>
@@ -30,18 +32,12 @@ struct Gathered {
   const asio::const_buffer* end() const { return last; }
 };
 
-Error lost(const error_code& error) {
-  const bool ended = error == asio::error::eof;
-  return Error{ErrorCode::connection_lost,
-               ended ? "the peer closed the connection" : "connection failed: " + error.message()};
-}
-
 }  // namespace
 
 PeerConnection::PeerConnection(PeerContext& context, Events& events)
     : context_(context),
       events_(&events),
-      socket_(context.executor),
+      stream_(tcp::socket(context.executor)),
       heard_(context.clock.now()),
       sent_(heard_) {}
 
@@ -63,7 +59,7 @@ void PeerConnection::begin_dial(const std::string& host, std::uint16_t port) {
   error_code not_an_address;
   const auto address = asio::ip::make_address(host, not_an_address);
   if (!not_an_address) {
-    connect({tcp::endpoint(address, port)});
+    connect({tcp::endpoint(address, port)}, context_.options.tls != nullptr);
     return;
   }
   auto resolved = [weak = weak_from_this(), host, port](const HostResolver::Addresses& addresses) {
@@ -74,7 +70,7 @@ void PeerConnection::begin_dial(const std::string& host, std::uint16_t port) {
           Error{ErrorCode::unreachable, "resolve " + host + ": " + addresses.error().message});
     std::vector<tcp::endpoint> endpoints;
     for (const asio::ip::address& each : *addresses) endpoints.emplace_back(each, port);
-    self->connect(endpoints);
+    self->connect(endpoints, self->context_.options.tls != nullptr);
   };
   const HostResolver* const resolver = context_.options.resolver;
   resolving_ = (resolver != nullptr ? *resolver : HostResolver::system())
@@ -83,59 +79,124 @@ void PeerConnection::begin_dial(const std::string& host, std::uint16_t port) {
                    });
 }
 
-void PeerConnection::connect(const std::vector<tcp::endpoint>& endpoints) {
-  asio::async_connect(socket_, endpoints,
-                      [self = shared_from_this()](const error_code& error, const tcp::endpoint&) {
-                        if (self->closed()) return;
-                        if (error) {
-                          self->fail(Error{ErrorCode::unreachable, "connect: " + error.message()});
-                          return;
-                        }
-                        self->set_socket_options();
-                        const Hello hello = hello_of(self->identity(), self->lane_);
-                        self->send_hello(hello, [self] { self->read_hello(); });
-                      });
+void PeerConnection::connect(const std::vector<tcp::endpoint>& endpoints, bool with_tls) {
+  asio::async_connect(
+      stream_.socket(), endpoints,
+      [self = shared_from_this(), with_tls](const error_code& error, const tcp::endpoint& reached) {
+        if (self->closed()) return;
+        if (error) return self->fail(Error{ErrorCode::unreachable, "connect: " + error.message()});
+        self->set_socket_options();
+        if (with_tls) return self->dial_tls(reached);
+        self->greet();
+      });
+}
+
+// A certificate error never leads to plain text: only a peer that does not speak TLS at all does.
+void PeerConnection::dial_tls(const tcp::endpoint& endpoint) {
+  address_ = stream_.remote_address();
+  auto done = [self = shared_from_this(), endpoint](const error_code& error) {
+    if (self->closed()) return;
+    if (!error) return self->greet();
+    if (self->stream_.tls()->heard_tls()) return self->io_failed(error);
+    if (self->context_.options.tls->required())
+      return self->fail(
+          Error{ErrorCode::unreachable,
+                "the peer did not respond to the TLS handshake: is its peer_tls off?"});
+    self->stream_ = Stream(tcp::socket(self->context_.executor));
+    self->connect({endpoint}, false);
+  };
+  stream_.async_handshake(context_.options.tls->context(), TlsSide::client, std::move(done));
+}
+
+void PeerConnection::greet() {
+  send_hello(hello_of(identity(), lane_), [this] { read_hello(); });
 }
 
 void PeerConnection::adopt(tcp::socket socket) {
-  socket_ = std::move(socket);
+  stream_ = Stream(std::move(socket));
   set_socket_options();
-  read_hello();
+  if (context_.options.tls == nullptr) return read_hello();
+  address_ = stream_.remote_address();
+  stream_.async_detect_tls([self = shared_from_this()](const error_code& error, bool is_tls) {
+    if (self->closed()) return;
+    if (error) return self->io_failed(error);
+    self->first_byte_arrived(is_tls);
+  });
 }
 
-void PeerConnection::adopt(tcp::socket socket, const std::array<char, hello_size>& hello) {
-  socket_ = std::move(socket);
+void PeerConnection::first_byte_arrived(bool is_tls) {
+  TlsEndpoint& tls = *context_.options.tls;
+  if (!is_tls && tls.required()) {
+    const std::string why = "the other side does not use TLS, which this node requires";
+    tls.note_failure(address_, why);
+    return fail(Error{ErrorCode::denied, why});
+  }
+  if (!is_tls) return read_hello();
+  stream_.async_handshake(tls.context(), TlsSide::server,
+                          [self = shared_from_this()](const error_code& error) {
+                            if (self->closed()) return;
+                            if (error) return self->io_failed(error);
+                            self->read_hello();
+                          });
+}
+
+void PeerConnection::adopt(Stream stream, const std::array<char, hello_size>& hello) {
+  stream_ = std::move(stream);
   set_socket_options();
+  if (stream_.tls() != nullptr) address_ = stream_.remote_address();
   hello_in_ = hello;
   hello_arrived();
+}
+
+// In TLS 1.3 a dialling node learns only from its first read that its certificate was rejected.
+void PeerConnection::io_failed(const error_code& error) {
+  const std::string why = stream_.describe(error);
+  if (!open_ && stream_.tls() != nullptr && !stream_.tls()->failure().empty())
+    context_.options.tls->note_failure(address_, why);
+  const bool ended = error == asio::error::eof;
+  fail(Error{ErrorCode::connection_lost,
+             ended ? "the peer closed the connection" : "connection failed: " + why});
+}
+
+// A stranger with a banned key is let in to be told why its request is rejected.
+Status PeerConnection::check_key(const Hello& peer) {
+  if (stream_.tls() == nullptr) return {};
+  peer_key_ = stream_.tls()->identity()->key;
+  if (!dialled_ && is_stranger(peer)) return {};
+  Status fits = check_peer_key(context_.keys, peer_key_, stranger_ ? NodeId{0} : peer.node);
+  if (!stranger_ && peer_key_ == context_.options.tls->context()->key())
+    fits = Error{ErrorCode::denied,
+                 "the peer has the same TLS key as this node: each node needs its own key"};
+  if (!fits) context_.options.tls->note_failure(address_, fits.error().message);
+  return fits;
 }
 
 // Both only make it faster or notice a dead host sooner, so a refusal is no reason to give up.
 void PeerConnection::set_socket_options() {
   error_code ignored;
-  socket_.set_option(tcp::no_delay(true), ignored);
-  socket_.set_option(asio::socket_base::keep_alive(true), ignored);
+  stream_.socket().set_option(tcp::no_delay(true), ignored);
+  stream_.socket().set_option(asio::socket_base::keep_alive(true), ignored);
 }
 
 void PeerConnection::send_hello(const Hello& hello, UniqueFunction<void()> then) {
   hello_out_ = encode_hello(hello);
-  asio::async_write(socket_, asio::buffer(hello_out_),
+  asio::async_write(stream_, asio::buffer(hello_out_),
                     [self = shared_from_this(), then = std::move(then)](const error_code& error,
                                                                         std::size_t) mutable {
                       if (self->closed()) return;
                       if (error)
-                        self->fail(lost(error));
+                        self->io_failed(error);
                       else
                         then();
                     });
 }
 
 void PeerConnection::read_hello() {
-  asio::async_read(socket_, asio::buffer(hello_in_),
+  asio::async_read(stream_, asio::buffer(hello_in_),
                    [self = shared_from_this()](const error_code& error, std::size_t) {
                      if (self->closed()) return;
                      if (error)
-                       self->fail(lost(error));
+                       self->io_failed(error);
                      else
                        self->hello_arrived();
                    });
@@ -157,6 +218,7 @@ void PeerConnection::answer_arrived(const Result<Hello>& hello) {
     fits = hello.error();
   else
     fits = check_answer(identity(), *hello, expected_, lane_);
+  if (fits) fits = check_key(*hello);
   if (fits) {
     become_open(*hello);
     return;
@@ -175,7 +237,8 @@ void PeerConnection::caller_arrived(const Result<Hello>& hello) {
   if (hello) lane_ = hello->lane;
   Hello answer = hello_of(identity(), lane_);
   if (fits) {
-    fits = events_->admit(*hello);
+    fits = check_key(*hello);
+    if (fits) fits = events_->admit(*hello);
     if (!fits) answer = refusal(identity(), lane_);
   }
   if (fits) {
@@ -192,13 +255,13 @@ void PeerConnection::caller_arrived(const Result<Hello>& hello) {
 
 void PeerConnection::hand_over() {
   error_code error;
-  const bool v6 = socket_.local_endpoint(error).address().is_v6();
-  const int descriptor = error ? -1 : socket_.release(error);
+  const bool v6 = stream_.socket().local_endpoint(error).address().is_v6();
+  const int descriptor = error ? -1 : stream_.socket().release(error);
   if (error) {
-    fail(lost(error));
+    io_failed(error);
     return;
   }
-  HandedOver handed(descriptor, v6, hello_in_);
+  HandedOver handed(descriptor, v6, hello_in_, stream_.release_tls());
   Events& events = *events_;
   close();
   context_.hand_over(std::move(handed));
@@ -209,6 +272,8 @@ void PeerConnection::become_open(const Hello& peer) {
   open_ = true;
   heard_ = sent_ = context_.clock.now();
   context_.counters.connections_opened.add();
+  if (context_.options.tls != nullptr && stream_.tls() == nullptr)
+    context_.options.tls->note_plain_connection();
   events_->on_open(peer);
   read();
   write();
@@ -240,12 +305,12 @@ void PeerConnection::read() {
   const std::array<asio::mutable_buffer, 2> buffers{
       asio::buffer(space.first.data(), space.first.size()),
       asio::buffer(space.second.data(), space.second.size())};
-  socket_.async_read_some(buffers,
+  stream_.async_read_some(buffers,
                           [self = shared_from_this()](const error_code& error, std::size_t count) {
                             self->reading_ = false;
                             if (self->closed()) return;
                             if (error) {
-                              self->fail(lost(error));
+                              self->io_failed(error);
                               return;
                             }
                             self->arrived(count);
@@ -311,8 +376,7 @@ void PeerConnection::write() {
   if (closed() || writing_) return;
   if (queue_.empty()) {
     only_pongs_ = true;
-    error_code ignored;  // then it is closed already
-    if (last_queued_) socket_.shutdown(tcp::socket::shutdown_send, ignored);
+    if (last_queued_) stream_.shutdown_send();
     return;
   }
   writing_ = true;
@@ -321,12 +385,12 @@ void PeerConnection::write() {
   buffers_.clear();
   for (const std::string_view piece : pieces_) buffers_.emplace_back(piece.data(), piece.size());
   const Gathered gathered{buffers_.data(), buffers_.data() + buffers_.size()};
-  socket_.async_write_some(gathered,
+  stream_.async_write_some(gathered,
                            [self = shared_from_this()](const error_code& error, std::size_t count) {
                              self->writing_ = false;
                              if (self->closed()) return;
                              if (error) {
-                               self->fail(lost(error));
+                               self->io_failed(error);
                                return;
                              }
                              self->queue_.consume(count);
@@ -389,8 +453,7 @@ void PeerConnection::close() {
   events_ = nullptr;
   open_ = false;
   resolving_.reset();
-  error_code ignored;
-  socket_.close(ignored);
+  stream_.close();
 }
 
 }  // namespace ouro::net

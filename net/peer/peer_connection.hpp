@@ -3,10 +3,11 @@
 
 #include "base/function.hpp"
 #include "base/random.hpp"
-#include "net/os/handed_over.hpp"
 #include "net/peer/frame_reader.hpp"
+#include "net/peer/handed_over.hpp"
 #include "net/peer/peer_options.hpp"
 #include "net/peer/send_queue.hpp"
+#include "net/tls/stream.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/buffer.hpp>
@@ -38,6 +39,7 @@ struct PeerContext {
   /// PeerOptions::heartbeat for a connection on which neither side waits for the other: the longer,
   /// the more peers there are, so that all of them cost no more in a larger cluster.
   Duration idle_heartbeat = options.heartbeat;
+  PeerKeys keys{};
 };
 
 /// No request has this number. An error that bears it is about the whole connection: the node ends,
@@ -86,7 +88,7 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   /// Serves a connection that a peer opened: waits for its Hello, then answers with ours.
   void adopt(asio::ip::tcp::socket socket);
   /// The same for one that another loop accepted and whose Hello it read.
-  void adopt(asio::ip::tcp::socket socket, const std::array<char, hello_size>& hello);
+  void adopt(Stream stream, const std::array<char, hello_size>& hello);
 
   /// Queues a frame; it leaves after the Hello. Nothing happens once closed. The peer is told of a
   /// request's `deadline` how far away it is when the frame leaves.
@@ -113,6 +115,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   /// Forgives the silence so far: this process itself was not running.
   void excuse(Instant now) { heard_ = now; }
 
+  /// The fingerprint of the peer's TLS key; empty without TLS.
+  const std::string& peer_key() const noexcept { return peer_key_; }
+
   bool open() const noexcept { return open_; }
   bool closed() const noexcept { return events_ == nullptr; }
   /// Ends it without an event.
@@ -123,7 +128,12 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
  private:
   void begin_dial(const std::string& host, std::uint16_t port);
   void set_socket_options();
-  void connect(const std::vector<asio::ip::tcp::endpoint>& endpoints);
+  void connect(const std::vector<asio::ip::tcp::endpoint>& endpoints, bool with_tls);
+  void first_byte_arrived(bool is_tls);
+  void dial_tls(const asio::ip::tcp::endpoint& endpoint);
+  void greet();
+  void io_failed(const boost::system::error_code& error);
+  Status check_key(const Hello& peer);
   PeerIdentity identity() const { return stranger_ ? PeerIdentity() : context_.identity; }
   void send_hello(const Hello& hello, UniqueFunction<void()> then);
   void read_hello();
@@ -143,7 +153,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
 
   PeerContext& context_;
   Events* events_;  // null once closed
-  asio::ip::tcp::socket socket_;
+  Stream stream_;
+  std::string address_;  // of the peer, for reports of TLS failures
+  std::string peer_key_;
   std::shared_ptr<void> resolving_;  // cancels the DNS request when dropped
 
   bool dialled_ = false;

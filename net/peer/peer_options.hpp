@@ -14,6 +14,7 @@
 namespace ouro::net {
 
 class HostResolver;
+class TlsEndpoint;
 
 struct PeerOptions {
   PeerLane kept = PeerLane::foreground;                  ///< Dialled at once and always again.
@@ -29,6 +30,11 @@ struct PeerOptions {
   Duration backoff_min = std::chrono::milliseconds(50);  ///< Between dials, doubling
   Duration backoff_max = std::chrono::seconds(1);        ///< up to this, plus up to half as much.
   const HostResolver* resolver = nullptr;  ///< Null: the system's. Outlives the transport.
+  /// Null: no TLS. Outlives the transport. Unless TLS is required, a peer that does not speak it
+  /// is dialled again without.
+  TlsEndpoint* tls = nullptr;
+  /// With TLS: accepted connections that are not open yet. One more closes the oldest.
+  std::size_t handshakes_max = 256;
 };
 
 /// May be read from any thread.

@@ -1,5 +1,6 @@
 #include "net/peer/peer_server.hpp"
 
+#include "net/peer/peer_keys.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/not_served.hpp"
 
@@ -25,6 +26,13 @@ Error listen_error(const tcp::endpoint& endpoint, const error_code& error) {
                    (taken ? " (another process listens there: choose another port)" : "")};
 }
 
+Task<Message> ask_handler(PeerHandler& handler, NodeId from, const std::string& key,
+                          Message request, Instant deadline) {
+  if (from == NodeId{0} && !key.empty())
+    return handler.answer_stranger(key, std::move(request), deadline);
+  return handler.answer(from, std::move(request), deadline);
+}
+
 }  // namespace
 
 // One accepted connection and what is under way on it.
@@ -40,6 +48,9 @@ class PeerServer::Session final : public PeerConnection::Events,
   NodeId peer() const { return peer_; }
   bool stranger() const { return expires_ != Instant::max(); }
   bool foreground() const { return lane_ == PeerLane::foreground; }
+  Status check_key() const {
+    return check_peer_key(server_->context_.keys, connection_->peer_key(), peer_);
+  }
 
   void tick(Instant now) {
     if (now >= expires_)
@@ -120,6 +131,9 @@ class PeerServer::Session final : public PeerConnection::Events,
       return;
     }
     asked_ = true;
+    if (stranger())
+      if (const Status allowed = check_key(); !allowed)
+        return refuse(frame.header.stream, allowed.error());
     server_->begin(shared_from_this(), std::move(frame));
   }
   bool wants_frames() override {
@@ -210,7 +224,18 @@ void PeerServer::accept_later() {
   });
 }
 
+// Closing the oldest keeps connections that stall from locking members out.
+void PeerServer::limit_handshakes() {
+  const std::size_t most = context_.options.handshakes_max;
+  if (context_.options.tls == nullptr || sessions_.size() < most) return;
+  const auto pending = [](const auto& entry) { return !entry.second->connection().open(); };
+  if (static_cast<std::size_t>(std::ranges::count_if(sessions_, pending)) < most) return;
+  const std::shared_ptr<Session> oldest = std::ranges::find_if(sessions_, pending)->second;
+  oldest->connection().fail(Error{ErrorCode::busy, "too many handshakes are under way"});
+}
+
 void PeerServer::accepted(tcp::socket socket) {
+  limit_handshakes();
   const std::shared_ptr<Session> session = new_session();
   if (!session) return;  // the socket closes
   session->connection().adopt(std::move(socket));
@@ -230,7 +255,8 @@ void PeerServer::take(HandedOver connection) {
     session->connection().fail(Error{ErrorCode::io, "take a connection: " + error.message()});
     return;
   }
-  session->connection().adopt(std::move(socket), connection.hello);
+  session->connection().adopt(Stream(std::move(socket), std::move(connection.tls)),
+                              connection.hello);
   context_.wake_at(session->due());
 }
 
@@ -252,6 +278,15 @@ void PeerServer::set_members(std::set<NodeId> members) {
     const std::shared_ptr<Session> session = (at++)->second;  // it may be erased
     if (!admission_.welcome(session->peer()))
       session->connection().fail(Error{ErrorCode::denied, "the peer is no longer a member"});
+  }
+}
+
+void PeerServer::check_keys() {
+  for (auto at = sessions_.begin(); at != sessions_.end();) {
+    const std::shared_ptr<Session> session = (at++)->second;  // it may be erased
+    if (session->stranger()) continue;                        // checked when it asks
+    if (const Status allowed = session->check_key(); !allowed)
+      session->connection().fail(allowed.error());
   }
 }
 
@@ -286,7 +321,10 @@ void PeerServer::begin(std::shared_ptr<Session> session, Frame frame) {
 
 Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Instant deadline) {
   const std::size_t size = frame.size();
-  Message reply = co_await handler_->answer(session->peer(), std::move(frame.message), deadline);
+  const std::string& key = session->connection().peer_key();
+  Task<Message> answering =
+      ask_handler(*handler_, session->peer(), key, std::move(frame.message), deadline);
+  Message reply = co_await std::move(answering);
   if (reply.kind == not_served_kind) {
     session->refuse(frame.header.stream,
                     Error{ErrorCode::unreachable, "the node does not serve this yet"});

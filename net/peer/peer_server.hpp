@@ -45,6 +45,9 @@ class PeerServer final : public std::enable_shared_from_this<PeerServer> {
   /// Lets in only these from now on (and strangers), and closes what others opened before.
   void set_members(std::set<NodeId> members);
 
+  /// Closes the connections whose TLS key the context's keys do not allow.
+  void check_keys();
+
   void serve(PeerHandler& handler) { handler_ = &handler; }
 
   void tick(Instant now);
@@ -73,6 +76,7 @@ class PeerServer final : public std::enable_shared_from_this<PeerServer> {
   void accept_later();
   void accepted(asio::ip::tcp::socket socket);
   std::shared_ptr<Session> new_session();
+  void limit_handshakes();
   std::size_t strangers() const;
   bool is_awaited() const;
   void ended(std::uint64_t session, const Error& reason);

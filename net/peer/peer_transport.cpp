@@ -2,6 +2,7 @@
 
 #include "net/peer/peer_introduction.hpp"
 #include "net/peer/peer_link.hpp"
+#include "net/tls/tls_endpoint.hpp"
 #include "runtime/reply.hpp"
 
 #include <boost/asio/post.hpp>
@@ -275,6 +276,16 @@ void PeerTransport::serve(PeerHandler& handler) { impl_->server->serve(handler);
 
 void PeerTransport::set_addresses(std::vector<PeerAddress> peers) {
   impl_->set_addresses(std::move(peers));
+}
+
+std::string PeerTransport::own_key() const {
+  const TlsEndpoint* const tls = impl_->context.options.tls;
+  return tls != nullptr ? tls->context()->key() : std::string();
+}
+
+void PeerTransport::set_keys(const PeerKeys& keys) {
+  impl_->context.keys = keys;
+  impl_->server->check_keys();
 }
 
 void PeerTransport::turn_away() { impl_->server->turn_away(); }

@@ -51,6 +51,8 @@ class PeerTransport final : public Peers {
   bool was_lost(NodeId peer) const override;
   void serve(PeerHandler& handler) override;
   void set_addresses(std::vector<PeerAddress> peers) override;
+  std::string own_key() const override;
+  void set_keys(const PeerKeys& keys) override;
 
   /// Lets nobody in any more and asks the peers to ask nothing more. Calls to them go on.
   void turn_away();

@@ -1,9 +1,12 @@
 #include "api/handler.hpp"
 
+#include "api/http/access_gate.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/body_admission.hpp"
 #include "api/http/content_coding.hpp"
 #include "api/http/origin.hpp"
 #include "api/http/router.hpp"
+#include "api/http/supervision.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/trouble.hpp"
@@ -35,10 +38,13 @@ std::optional<Problem> problem_with_body(const HttpHead& head, const Route& rout
                    "this request has no body: send it without one, or with another method");
   const std::string size = std::to_string(head.content_length);
   const std::string limit = std::to_string(route.body_max);
-  if (route.path.ends_with("{key}"))
+  if (route.path == "/v1/kv/{bucket}/{key}")
     return Problem(413, "value_too_large",
                    "the value has " + size + " bytes: at most " + limit +
                        " are allowed, so split it over several keys");
+  if (route.path.starts_with("/v1/txn/"))
+    return Problem(413, "txn_too_large",
+                   "the transaction has " + size + " bytes: at most " + limit + " are allowed");
   return Problem(413, "body_too_large",
                  "the body has " + size + " bytes: at most " + limit + " are allowed");
 }
@@ -69,7 +75,7 @@ Checked<Match> match_of(const HttpHead& head) {
 
 /// Asked for by clients who store and read, and nothing that may wait for long.
 bool is_about_data(std::string_view route) {
-  return route.starts_with("/v1/kv/") || route == "/v1/batch";
+  return route.starts_with("/v1/kv/") || route == "/v1/batch" || route.starts_with("/v1/txn/");
 }
 
 std::string_view field_of(const HttpResponse& response, std::string_view name) {
@@ -117,14 +123,42 @@ OpenSpan Handler::follow(const HttpHead& head, const Route& route, Asked& asked)
   return span;
 }
 
+/// Runs before the body is read. dispatch() checks again, by the grants of that later moment.
+std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
+                                                   const Checked<Match>& match) {
+  const Route* const route = match ? match->route : nullptr;
+  const Instant now = services_.clock.now();
+  const Checked<Caller> caller = gate_->authenticate(head, route, now);
+  const bool small = !head.chunked && head.content_length <= small_body;
+  if (!caller && small && route != nullptr && gate_->awaits_token(head, now)) return std::nullopt;
+  if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {
+    const Asked asked = this->asked(head);
+    const Caller refused = caller ? *caller : Caller(gate_, route, nullptr);
+    gate_->record_refusal({refused, head, asked.request_id}, *problem);
+    return problem_response(*problem, asked);
+  }
+  if (route == nullptr || (!head.chunked && head.content_length == 0)) return std::nullopt;
+  Checked<Named> named = Named();
+  if (needs_name(route->permission)) named = read_target(*match, head.target, query_plus_);
+  if (!named) return problem_response(named.error(), asked(head));
+  if (route_allows(*caller, named->name)) return std::nullopt;
+  const Asked asked = this->asked(head);
+  return problem_response(deny_route({*caller, head, asked.request_id}, named->name), asked);
+}
+
 HttpHandler::Admission Handler::admit(const HttpHead& head) {
   Admission admission;
   const Checked<Match> match = find_route(head.method, head.target);
   std::optional<Problem> problem =
       problem_with_origin(head, *services_.metadata.view(), services_.names);
+  if (match) admission.route = match->route;
+  if (!problem && gate_ != nullptr && gate_->enabled())
+    if (std::optional<HttpResponse> refusal = refuse_access(head, match)) {
+      admission.refusal = *std::move(refusal);
+      return admission;
+    }
   if (!problem && !match) problem = match.error();
   if (!problem) problem = problem_with_body(head, *match->route);
-  if (match) admission.route = match->route;
   if (problem)
     admission.refusal = problem_response(*problem, asked(head));
   else
@@ -132,19 +166,41 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   return admission;
 }
 
-Task<HttpResponse> Handler::answer(HttpRequest& request) {
+Task<HttpResponse> Handler::answer(HttpRequest& request) { return dispatch(request, true); }
+
+Task<HttpResponse> Handler::answer_when_confirmed(HttpRequest& request) {
+  static_cast<void>(co_await gate_->confirm_grants(request.received));  // dispatch() finds out
+  co_return co_await dispatch(request, false);
+}
+
+Task<HttpResponse> Handler::dispatch(HttpRequest& request, bool may_wait) {
   const HttpHead& head = request.head;
   Asked asked = this->asked(head);
   const Checked<Match> match = match_of(head);
   if (!match) return ready(problem_response(match.error(), asked));
+  const Route& route = *match->route;
+  Checked<Caller> caller = gate_ != nullptr ? gate_->authenticate(head, &route, request.received)
+                                            : Caller(nullptr, &route, nullptr);
+  if (!caller) {
+    if (may_wait && gate_->awaits_token(head, request.received))
+      return answer_when_confirmed(request);
+    gate_->record_refusal({Caller(gate_, &route, nullptr), head, asked.request_id}, caller.error());
+    return ready(problem_response(caller.error(), asked));
+  }
   Checked<Named> named = read_target(*match, head.target, query_plus_);
   if (!named) return ready(problem_response(named.error(), asked));
+  if (!route_allows(*caller, named->name))
+    return ready(
+        problem_response(deny_route({*caller, head, asked.request_id}, named->name), asked));
   if (const auto problem = problem_with_headers(head, *match->route))
     return ready(problem_response(*problem, asked));
   OpenSpan span = follow(head, *match->route, asked);
   Call call{services_,  request, std::move(named->name), std::move(named->query), std::move(asked),
-            unpacking_, unsent_};
-  Task<HttpResponse> answer = run_route(*match->route, std::move(call));
+            unpacking_, unsent_, *std::move(caller)};
+  audit_route_access(call);
+  Task<HttpResponse> answer = needs_supervision(call.caller)
+                                  ? run_supervised(run_route, std::move(call))
+                                  : run_route(route, std::move(call));
   if (span) answer = followed(std::move(answer), std::move(span));
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
   return coding == Coding::identity ? std::move(answer)

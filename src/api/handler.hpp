@@ -7,6 +7,7 @@
 #include "api/http/unsent.hpp"
 #include "runtime/http.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,8 @@
 
 namespace ouro::api {
 
+class AccessGate;
+struct Match;
 struct Route;
 
 /// The REST interface for the connections of one event loop: finds the route of each request, and
@@ -38,13 +41,19 @@ class Handler final : public HttpHandler {
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) { slow_ = slow; }
   void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
+  /// Without a gate every request is allowed. It outlives the handler.
+  void set_gate(AccessGate* gate) { gate_ = gate; }
   const Unsent& unsent() const { return unsent_; }
 
  private:
   Asked asked(const HttpHead& head);
   OpenSpan follow(const HttpHead& head, const Route& route, Asked& asked);
+  std::optional<HttpResponse> refuse_access(const HttpHead& head, const Checked<Match>& match);
+  Task<HttpResponse> answer_when_confirmed(HttpRequest& request);
+  Task<HttpResponse> dispatch(HttpRequest& request, bool may_wait);
 
   Services services_;
+  AccessGate* gate_ = nullptr;
   Duration slow_{};
   QueryPlus query_plus_ = QueryPlus::space;
   ByteBudget unpacking_;

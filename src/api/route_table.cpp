@@ -1,6 +1,9 @@
+#include "api/access/access_request_json.hpp"
+#include "api/access/access_routes.hpp"
 #include "api/admin/cluster_request_json.hpp"
 #include "api/data/batch_json.hpp"
 #include "api/http/routes.hpp"
+#include "api/strong/request_json.hpp"
 
 #include <array>
 
@@ -15,77 +18,150 @@ constexpr HttpMethod del = HttpMethod::del;
 constexpr std::string_view reading = "r pr consistency timeout";
 constexpr std::string_view writing = "w pw durability sloppy consistency timeout";
 constexpr std::string_view listing =
-    "prefix start end limit cursor values reverse order partial r consistency timeout";
+    "prefix start end limit cursor values reverse order partial r consistency timeout snapshot";
 
-constexpr std::string_view value_headers = "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-*";
+constexpr std::string_view value_headers =
+    "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence Ouro-Lease";
+// A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
+constexpr std::string_view delete_headers =
+    "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence";
+constexpr std::string_view add_headers =
+    "Ouro-Context Idempotency-Key If-Match If-None-Match If-Fence";
 // Repeating a request that changes nothing is always safe.
 constexpr std::string_view query_headers = "Idempotency-Key";
 
+constexpr Permission monitors = allow::cluster(Verb::monitor);
+constexpr Permission operators = allow::cluster(Verb::cluster);
+constexpr Permission backup_users = allow::cluster(Verb::backup);
+constexpr Permission lease_users = allow::checked_by_handler({Verb::lock, Verb::bucket_admin});
+constexpr Permission access_admins = allow::cluster(Verb::auth);
+
 // What is asked most stands first.
 constexpr std::array table{
-    Route{get, "/v1/kv/{bucket}/{key}", get_value, reading, 0, "If-Match"},
-    Route{put, "/v1/kv/{bucket}/{key}", put_value, writing, kv::value_size_max, value_headers},
-    // A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
-    Route{del, "/v1/kv/{bucket}/{key}", delete_value, writing, 0, value_headers},
+    Route{get, "/v1/kv/{bucket}/{key}", allow::key(Verb::read), get_value, reading, 0, "If-Match"},
+    Route{put, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), put_value, writing,
+          kv::value_size_max, value_headers},
+    Route{del, "/v1/kv/{bucket}/{key}", allow::key(Verb::remove), delete_value, writing, 0,
+          delete_headers},
+    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), add_to_number, "add timeout", 0,
+          add_headers, "add"},
 
-    Route{get, "/v1/kv/{bucket}", list_keys, listing},
-    Route{post, "/v1/kv/{bucket}", add_value, writing, kv::value_size_max, value_headers},
-    Route{post, "/v1/batch", run_batch, "", batch_body_max, "Idempotency-Key"},
-    Route{get, "/v1/watch/{bucket}", watch_bucket, "prefix since feed timeout"},
+    Route{get, "/v1/kv/{bucket}", allow::checked_by_handler(Verb::list), list_keys, listing},
+    Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value, writing,
+          kv::value_size_max, value_headers},
+    Route{post, "/v1/batch", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
+          run_batch, "", batch_body_max, "Idempotency-Key"},
+    Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
+          "prefix since feed timeout"},
 
-    Route{get, "/v1/buckets", get_buckets},
-    Route{put, "/v1/buckets", put_defaults, "", operator_body_max},
-    Route{get, "/v1/buckets/{bucket}", get_bucket},
-    Route{put, "/v1/buckets/{bucket}", put_bucket, "", operator_body_max},
-    Route{del, "/v1/buckets/{bucket}", delete_bucket, "keep"},
+    Route{post, "/v1/txn/{bucket}",
+          allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}), run_txn, "timeout",
+          txn_body_max, "Idempotency-Key"},
+    Route{post, "/v1/leases/{bucket}", allow::checked_by_handler(Verb::lock), grant_lease,
+          "timeout", coordination_body_max},
+    Route{put, "/v1/leases/{bucket}/{key}", lease_users.unmetered(), renew_lease, "timeout", 0,
+          query_headers},
+    Route{get, "/v1/leases/{bucket}/{key}", lease_users, get_lease, "timeout"},
+    Route{del, "/v1/leases/{bucket}/{key}", lease_users, revoke_lease, "timeout"},
+    Route{post, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), acquire_lock, "timeout",
+          coordination_body_max, query_headers},
+    Route{del, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), release_lock, "token timeout"},
+    Route{get, "/v1/locks/{bucket}/{key}", allow::key(Verb::lock), get_lock, "timeout"},
+    Route{get, "/v1/locks/{bucket}", allow::checked_by_handler(Verb::lock), list_locks,
+          "after limit timeout"},
+    Route{get, "/v1/shards/{bucket}", allow::bucket_member, get_shards, "timeout"},
+    Route{post, "/v1/shards/{bucket}/recover", allow::bucket(Verb::bucket_admin), recover_shards,
+          "timeout", coordination_body_max},
 
-    Route{get, "/v1/ring", get_ring},
-    Route{get, "/v1/ring/locate/{bucket}/{key}", get_place},
+    Route{get, "/v1/buckets", allow::any_grant, get_buckets},
+    Route{put, "/v1/buckets", allow::bucket(Verb::bucket_admin), put_defaults, "",
+          operator_body_max},
+    Route{get, "/v1/buckets/{bucket}", allow::bucket_member, get_bucket},
+    Route{put, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "",
+          operator_body_max},
+    Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket, "keep"},
 
-    Route{get, "/v1/cluster", get_cluster},
-    Route{get, "/v1/transfers", get_transfers},
-    Route{post, "/v1/cluster/stage", stage_change, "", operator_body_max},
-    Route{post, "/v1/cluster/plan", plan_change, "", operator_body_max, query_headers},
-    Route{post, "/v1/cluster/commit", commit_plan, "", operator_body_max},
-    Route{post, "/v1/cluster/abort", abort_change, "", operator_body_max},
-    Route{post, "/v1/cluster/double", double_arcs, "", operator_body_max},
-    Route{post, "/v1/ring/what-if", ask_what_if, "", operator_body_max, query_headers},
+    Route{get, "/v1/backup", backup_users, get_backup_info},
+    Route{get, "/v1/backup/buckets", backup_users, get_backup_buckets, "cursor"},
+    Route{get, "/v1/backup/buckets/{bucket}", backup_users, get_backup_bucket, "empty"},
+    Route{put, "/v1/backup/buckets/{bucket}", backup_users, put_bucket, "", operator_body_max},
+    Route{del, "/v1/backup/buckets/{bucket}", backup_users, delete_bucket, "keep"},
+    Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
+          "generation first last limit cursor"},
+    Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
+          "generation repeated", restore_body_max},
 
-    Route{post, "/v1/hints/pause", pause_hints, "", operator_body_max},
-    Route{post, "/v1/hints/resume", resume_hints, "", operator_body_max},
-    Route{post, "/v1/hints/sync", sync_hints, "", operator_body_max},
-    Route{post, "/v1/anti-entropy/pause", pause_anti_entropy, "", operator_body_max},
-    Route{post, "/v1/anti-entropy/resume", resume_anti_entropy, "", operator_body_max},
-    Route{post, "/v1/anti-entropy/run", run_anti_entropy, "", operator_body_max},
-    Route{get, "/v1/debug/key/{bucket}/{key}", get_key_report},
+    Route{get, "/v1/ring", allow::any_grant, get_ring},
+    Route{get, "/v1/ring/locate/{bucket}/{key}", allow::bucket_member, get_place},
 
-    Route{get, "/", get_index},
-    Route{get, "/ui/", get_dashboard, "*"},
-    Route{get, "/ui", get_way_to_dashboard, "*"},
-    Route{get, "/openapi.json", get_openapi_json},
-    Route{get, "/openapi.yaml", get_openapi_yaml},
+    Route{get, "/v1/cluster", monitors, get_cluster},
+    Route{get, "/v1/transfers", monitors, get_transfers},
+    Route{post, "/v1/cluster/stage", operators, stage_change, "", operator_body_max},
+    Route{post, "/v1/cluster/plan", operators.as_data_access(), plan_change, "", operator_body_max,
+          query_headers},
+    Route{post, "/v1/cluster/commit", operators, commit_plan, "", operator_body_max},
+    Route{post, "/v1/cluster/abort", operators, abort_change, "", operator_body_max},
+    Route{post, "/v1/cluster/double", operators, double_arcs, "", operator_body_max},
+    Route{post, "/v1/ring/what-if", operators.as_data_access(), ask_what_if, "", operator_body_max,
+          query_headers},
 
-    Route{get, "/metrics", get_metrics},
-    Route{get, "/livez", get_livez, "verbose"},
-    Route{get, "/readyz", get_readyz, "verbose"},
-    Route{get, "/startupz", get_startupz, "verbose"},
-    Route{get, "/v1/overview", get_overview},
-    Route{get, "/v1/events", get_events, "topics"},
-    Route{get, "/v1/anti-entropy", get_document, "node arcs"},
-    Route{get, "/v1/arcs", get_document, "node"},
-    Route{post, "/v1/compact", get_document, "node"},
-    Route{get, "/v1/compaction", get_document, "node"},
-    Route{get, "/v1/config", get_document, "node"},
-    Route{post, "/v1/config/reload", get_document, "node"},
-    Route{get, "/v1/hints", get_document, "node"},
-    Route{get, "/v1/history", get_document, "node series step"},
-    Route{get, "/v1/hot-keys", get_document, "node"},
-    Route{get, "/v1/liveness", get_document, "node"},
-    Route{get, "/v1/transfers/incoming", get_document, "node"},
-    Route{get, "/v1/log", get_document, "node level lines"},
-    Route{get, "/v1/sightings", get_document, "node of"},
-    Route{get, "/v1/slow", get_document, "node"},
-    Route{get, "/v1/used-buckets", get_used_buckets, "node cursor"},
+    Route{post, "/v1/hints/pause", operators, pause_hints, "", operator_body_max},
+    Route{post, "/v1/hints/resume", operators, resume_hints, "", operator_body_max},
+    Route{post, "/v1/hints/sync", operators, sync_hints, "", operator_body_max},
+    Route{post, "/v1/anti-entropy/pause", operators, pause_anti_entropy, "", operator_body_max},
+    Route{post, "/v1/anti-entropy/resume", operators, resume_anti_entropy, "", operator_body_max},
+    Route{post, "/v1/anti-entropy/run", operators, run_anti_entropy, "", operator_body_max},
+    Route{get, "/v1/debug/key/{bucket}/{key}", allow::key(Verb::read), get_key_report},
+
+    Route{get, "/v1/auth/whoami", allow::signed_in, get_whoami},
+    Route{get, "/v1/auth/can", allow::signed_in, get_access_decision, "user verb bucket key"},
+    Route{get, "/v1/auth/roles", access_admins, get_roles},
+    Route{get, "/v1/auth/roles/{name}", access_admins, get_role},
+    Route{put, "/v1/auth/roles/{name}", access_admins, put_role, "", role_body_max},
+    Route{del, "/v1/auth/roles/{name}", access_admins, delete_role},
+    Route{get, "/v1/auth/users", access_admins, get_users},
+    Route{get, "/v1/auth/users/{name}", access_admins, get_user},
+    Route{put, "/v1/auth/users/{name}", access_admins, put_user, "", operator_body_max},
+    Route{del, "/v1/auth/users/{name}", access_admins, delete_user},
+    Route{get, "/v1/auth/tokens", access_admins, get_tokens, "user"},
+    Route{post, "/v1/auth/tokens", access_admins, create_token, "", operator_body_max},
+    Route{get, "/v1/auth/tokens/{id}", access_admins, get_token},
+    Route{del, "/v1/auth/tokens/{id}", access_admins, revoke_token},
+    Route{get, "/v1/auth/status", monitors, get_access_status},
+    Route{get, "/v1/auth/export", allow::cluster(Verb::backup), export_access},
+    Route{post, "/v1/auth/import", access_admins, import_access, "", access_import_body_max},
+
+    Route{get, "/", allow::browser_entry, get_index},
+    Route{get, "/ui/", allow::anyone, get_dashboard, "*"},
+    Route{get, "/ui", allow::anyone, get_way_to_dashboard, "*"},
+    Route{get, "/openapi.json", allow::signed_in, get_openapi_json},
+    Route{get, "/openapi.yaml", allow::signed_in, get_openapi_yaml},
+
+    Route{get, "/metrics", allow::cluster(Verb::metrics), get_metrics},
+    Route{get, "/livez", allow::anyone, get_livez, "verbose"},
+    Route{get, "/readyz", allow::anyone, get_readyz, "verbose"},
+    Route{get, "/startupz", allow::anyone, get_startupz, "verbose"},
+    Route{get, "/v1/overview", monitors, get_overview},
+    Route{get, "/v1/events", monitors, get_events, "topics"},
+    Route{get, "/v1/anti-entropy", monitors, get_document, "node arcs"},
+    Route{get, "/v1/arcs", monitors, get_document, "node"},
+    Route{post, "/v1/compact", operators, get_document, "node"},
+    Route{get, "/v1/compaction", monitors, get_document, "node"},
+    Route{get, "/v1/config", monitors, get_document, "node"},
+    Route{post, "/v1/config/reload", operators, get_document, "node"},
+    Route{get, "/v1/hints", monitors, get_document, "node"},
+    Route{get, "/v1/history", monitors, get_document, "node series step"},
+    Route{get, "/v1/hot-keys", monitors, get_document, "node"},
+    Route{get, "/v1/liveness", monitors, get_document, "node"},
+    Route{get, "/v1/transfers/incoming", monitors, get_document, "node"},
+    Route{get, "/v1/log", monitors, get_document, "node level lines"},
+    Route{get, "/v1/sightings", monitors, get_document, "node of"},
+    Route{get, "/v1/slow", monitors, get_document, "node"},
+    Route{get, "/v1/used-buckets", allow::cluster({Verb::monitor, Verb::backup}), get_used_buckets,
+          "node cursor"},
+    Route{get, "/v1/encryption", allow::cluster({Verb::monitor, Verb::backup}), get_document,
+          "node"},
+    Route{post, "/v1/encryption/rewrite", operators, get_document, "node"},
 };
 
 }  // namespace

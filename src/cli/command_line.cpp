@@ -1,11 +1,15 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/backup/backup_commands.hpp"
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/cluster_examples.hpp"
 #include "cli/commands/command_doc.hpp"
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/copies.hpp"
+#include "cli/commands/encryption_commands.hpp"
+#include "cli/commands/interchange_commands.hpp"
 #include "cli/commands/serve_flags.hpp"
+#include "cli/commands/strong_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/suggest.hpp"
@@ -57,13 +61,6 @@ struct Parser {
   void add_version();
 };
 
-void add_node_option(CLI::App& command, std::string& nodes) {
-  nodes = node_by_default();
-  command.add_option("--node", nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
-      ->type_name("URL|HOST:PORT")
-      ->capture_default_str();
-}
-
 Parser::Parser() {
   app.set_help_flag("-h,--help", shown_in_every_help);
   app.set_version_flag("-V,--version", "ouro " + std::string(api::version()),
@@ -81,14 +78,22 @@ Parser::Parser() {
   add_key("get", "Read a value and write its bytes to standard output", KeyCommand::What::get);
   add_key("put", "Store a value", KeyCommand::What::put);
   add_key("del", "Delete a key", KeyCommand::What::del);
-  for (const auto add : {add_edit, add_scans, add_watch, add_buckets, add_copies}) add(app, other);
+  for (const auto add : {add_edit, add_scans, add_watch, add_buckets, add_export, add_import})
+    add(app, other);
   put_under("Keys and buckets");
+  add_strong_commands(app, other);
+  put_under("Strong buckets");
   add_cluster();
   add_ring();
-  for (const auto add : {add_inspection, add_operations, add_top, add_doctor, add_bench})
+  for (const auto add :
+       {add_inspection, add_operations, add_top, add_doctor, add_backup, add_bench})
     add(app, other);
   put_under("Cluster administration");
+  add_access(app, other);
+  put_under("Access control");
   add_config(app, other);
+  add_encryption(app, other);
+  add_security(app, other);
   add_engine();
   put_under("Configuration and storage");
   add_shell(app, other);
@@ -108,7 +113,7 @@ void Parser::add_serve() {
       add_command(app, "serve", "Run a node in the foreground",
                   "  ouro serve                                 one node, data in ./ouro-data\n"
                   "  ouro serve --config ouro.toml              a node of a cluster\n"
-                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --insecure\n"
+                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --security-dir /etc/ouro\n"
                   "                                             join that node's cluster\n"
                   "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
   add_settings(command, serve);
@@ -135,6 +140,8 @@ void Parser::add_demo() {
       ->expected(0, 1)
       ->default_str("100")
       ->check(CLI::Range(1, 1000));
+  command.add_flag("--secure", demo.secure,
+                   "Turn on TLS, authentication, encryption at rest and the audit log");
   command.add_flag("--json", demo.json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   using What = DemoControlCommand::What;
@@ -179,7 +186,7 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
     command.add_option("--content-type", key.content_type, "Media type to store with the value");
     add_ttl(command, key.ttl_seconds);
   }
-  add_node_option(command, key.nodes);
+  add_connection(command, key.nodes, key.connection);
   if (gets)
     command.add_option("-r", key.r, "Number of replicas that must respond");
   else
@@ -190,6 +197,7 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
     command.add_option(
         "--context", key.context,
         "Context from an earlier read; only the versions that it covers are replaced");
+  if (!gets) add_write_conditions(command, key, puts);
   add_timeout(command, key.timeout_ms, 60'000);
   if (gets) command.add_flag("--siblings", key.siblings, "Print concurrent values as JSON");
   command.add_flag("-v,--verbose", key.verbose,
@@ -227,7 +235,7 @@ void Parser::add_ring() {
       ->excludes(down);
   what_if.add_option("--leave", ring.leave, "Assume that this node leaves")->excludes(down);
   for (CLI::App* const each : {&show, &locate, &what_if}) {
-    add_node_option(*each, ring.nodes);
+    add_connection(*each, ring.nodes, ring.connection);
     each->add_flag("--json", ring.json, "Print the JSON response");
     each->add_flag("--curl", ring.curl,
                    "Print the equivalent curl command instead of sending the request");
@@ -304,6 +312,7 @@ void Parser::add_recover(CLI::App& parent) {
                    "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
                    "Follow also a node that knows less than this one");
+  add_master_key_flags(command, recover.key_file, recover.key_command);
   command.add_flag("--yes", recover.yes, "Do not prompt for confirmation");
   command.add_flag("--json", recover.json, "Print JSON");
   command.callback([this] { chosen = recover; });
@@ -339,7 +348,7 @@ void Parser::add_stages(CLI::App& parent) {
 CLI::App& Parser::add_operation(CLI::App& parent, const std::string& word, const std::string& help,
                                 ClusterCommand::What what) {
   CLI::App& command = add_command(parent, word, help, cluster_examples(word));
-  add_node_option(command, cluster.nodes);
+  add_connection(command, cluster.nodes, cluster.connection);
   command.add_flag("--json", cluster.json, "Print the JSON response");
   command.add_flag("--curl", cluster.curl,
                    "Print the equivalent curl command instead of sending the request");
@@ -392,6 +401,7 @@ CLI::App& Parser::add_offline(CLI::App& parent, const std::string& word, const s
       .add_option("DIR", engine.directory,
                   "Database directory: `data` or `meta` in a node's data directory")
       ->required();
+  add_master_key_flags(command, engine.key_file, engine.key_command);
   command.add_flag(
       "--json", engine.json,
       what == EngineCommand::What::dump ? "Print one JSON object per line" : "Print JSON");
@@ -455,7 +465,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
 
 std::string node_by_default() {
   const std::string named = environment("OURO_NODE");
-  return named.empty() ? "http://127.0.0.1:7070" : named;
+  return named.empty() ? std::string(default_node_url) : named;
 }
 
 Command parse_command_line(std::vector<std::string> arguments) {

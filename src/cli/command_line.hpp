@@ -3,12 +3,15 @@
 // Pure: arguments in, a command or a text for the user out.
 #pragma once
 
+#include "cli/connection.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -27,6 +30,7 @@ struct DemoCommand {
   std::string dir = "./ouro-demo";
   std::optional<unsigned> load;  ///< Requests a second that it makes itself.
   bool json = false;
+  bool secure = false;
 };
 
 /// `ouro demo kill|start NODE` and `ouro demo status`.
@@ -55,6 +59,12 @@ struct KeyCommand {
   bool verbose = false;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
+  // Conditions of a write to a strong bucket.
+  std::optional<std::string> if_match{};
+  bool if_absent = false;
+  std::optional<std::string> fence{};  ///< NAME:TOKEN
+  std::optional<std::string> lease{};
 };
 
 /// `ouro ring show`, `ouro ring locate` and `ouro ring what-if`.
@@ -69,6 +79,7 @@ struct RingCommand {
   std::string nodes;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
 
 /// `ouro cluster WORD`: what the cluster is, and changes of it.
@@ -104,6 +115,7 @@ struct ClusterCommand {
   std::string nodes;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
 
 /// `ouro cluster recover DIR`: on the directory of a node that is stopped.
@@ -113,6 +125,7 @@ struct RecoverCommand {
   std::string follow;  ///< As typed; see cli/commands/recover_command.hpp.
   bool accept_log_loss = false;
   bool from_backup = false;
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool yes = false;
   bool json = false;
 };
@@ -124,7 +137,8 @@ struct EngineCommand {
   std::string table;  ///< Empty: all.
   std::string from;   ///< As typed: text with escapes, or 0x and digits.
   std::optional<std::uint64_t> limit;
-  std::vector<std::string> tables;  ///< NAME or NAME:token, in the order of their creation.
+  std::vector<std::string> tables;    ///< NAME or NAME:token, in the order of their creation.
+  std::string key_file, key_command;  ///< Of an encrypted node.
   bool keys_only = false;
   bool dry_run = false;
   bool salvage = false;
@@ -150,6 +164,8 @@ struct Usage {
 using Command =
     std::variant<Usage, ServeCommand, DemoCommand, DemoControlCommand, KeyCommand, RingCommand,
                  ClusterCommand, RecoverCommand, EngineCommand, VersionCommand, OtherCommand>;
+
+constexpr std::string_view default_node_url = "http://127.0.0.1:7070";
 
 /// Whom commands ask that do not say it: OURO_NODE, or the usual port here. (Not by CLI11's own
 /// means: those let the variable win over --node where commands share a value.)

@@ -50,20 +50,35 @@ struct Config {
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.
   /// By which clients call it, besides its address and its host; "*": any.
   std::vector<std::string> http_names;
-  bool insecure = false;             ///< Other addresses than loopback are accepted.
+  bool insecure = false;     ///< Other addresses than loopback are accepted.
+  std::string auth = "off";  ///< "off", "permissive" or "required".
+  std::string admin_token_file;
+  std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
+  std::size_t auth_max_staleness_seconds = 0;
+  std::string audit_dir;
+  std::size_t audit_max_mib = 256;
+  std::vector<std::string> audit_buckets;
+  bool audit_key_names = false;
   bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.
   std::string log_level = "info";
   std::size_t memory_mib = 512;
   std::size_t memtable_mib = 64;
+  std::string encryption_key_file;     ///< At most one of the two; neither: no encryption at rest.
+  std::string encryption_key_command;  ///< Prints what the key file would contain.
   std::size_t scrub_mib_per_second = 8;      ///< 0: what is on disk is not read over for damage.
   std::size_t transfer_mib_per_second = 32;  ///< 0: as fast as it goes.
   std::size_t drain_seconds = 5;
   std::string log_format = "logfmt";
   std::size_t slow_request_ms = 1000;  ///< 0: nothing is logged for being slow.
   std::string trace_endpoint;          ///< Empty: traces go nowhere.
+  std::string trace_ca_file;
   std::uint32_t trace_one_in = 1000;
+  std::string security_dir;  ///< For this and the next three lines see cli/tls/tls_settings.hpp.
+  std::string http_tls = "auto", peer_tls = "auto";
+  std::string tls_cert_file, tls_key_file, client_ca_file;
+  std::string peer_ca_file, peer_san, peer_cert_file, peer_key_file;
   /// By setting; those that are absent have their default.
   std::map<std::string, Origin, std::less<>> origins;
 

@@ -11,6 +11,7 @@ enum ExitCode : int {
   conflict = 4,       ///< The key has siblings, or the write was refused because of another.
   unavailable = 5,    ///< Too few nodes answered; nothing was done, or a read failed.
   indeterminate = 6,  ///< A write may or may not have taken effect.
+  denied = 7,         ///< Credentials or a certificate were rejected, or a grant is missing.
 };
 
 }  // namespace ouro::cli

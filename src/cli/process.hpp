@@ -62,7 +62,7 @@ bool is_terminal(int descriptor);
 std::string environment(const char* name);
 /// All of standard input, or Error invalid_argument if it has more than `size_max` bytes.
 Result<std::string> read_standard_input(std::size_t size_max);
-/// Reads a file that the user named. Unlike the node's own files it may be a symbolic link.
+/// Reads a file that the user named. It may be a link, a pipe or a device, of up to 64 MiB.
 Result<std::string> read_user_file(const std::string& path);
 void pause_for(std::chrono::milliseconds time);
 

@@ -1,5 +1,7 @@
 #include "cli/report.hpp"
 
+#include "cli/terminal_text.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,10 +13,20 @@ namespace {
 
 bool colours_wanted = false;
 
+/// Escapes a cell, except for the colour that state_word() gave it.
+std::string escaped_cell(const std::string& cell) {
+  constexpr std::size_t colour_size = 5, reset_size = 4;
+  if (cell.starts_with('\x1b') && cell.size() > colour_size + reset_size) {
+    const std::string word = cell.substr(colour_size, cell.size() - colour_size - reset_size);
+    if (state_word(escaped(word)) == cell) return cell;
+  }
+  return escaped(cell);
+}
+
 }  // namespace
 
 void say(std::string_view line) {
-  fmt::print(stderr, "{}\n", line);
+  fmt::print(stderr, "{}\n", escaped_lines(line));
   std::fflush(stderr);
 }
 
@@ -65,7 +77,10 @@ std::size_t shown_width(std::string_view text) {
   return width;
 }
 
-std::string aligned(const std::vector<std::vector<std::string>>& rows) {
+std::string aligned(const std::vector<std::vector<std::string>>& raw_rows) {
+  std::vector<std::vector<std::string>> rows = raw_rows;
+  for (auto& row : rows)
+    for (std::string& cell : row) cell = escaped_cell(cell);
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));

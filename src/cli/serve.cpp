@@ -2,16 +2,21 @@
 
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
+#include "cli/access_config.hpp"
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/log.hpp"
+#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
 #include "cli/report.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
+#include "cli/tls/security_directory.hpp"
+#include "cli/tls/tls_service.hpp"
+#include "cli/tls/tls_settings.hpp"
 #include "cli/watchdog.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
@@ -59,6 +64,7 @@ node::NodeConfig node_config(const Config& config) {
   made.weight = self.weight;
   made.host = self.host;
   made.http_port = self.http_port;
+  made.https = http_tls_mode(config) != TlsMode::off;
   made.http_names = config.http_names;
   made.query_plus_literal = config.query_plus_literal;
   made.peer_port = self.peer_port;
@@ -66,6 +72,7 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
   return made;
@@ -109,13 +116,14 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls)
       : command_(command),
         config_(std::move(config)),
         world_(world),
         node_(node),
         spans_(spans),
         budget_(budget),
+        tls_(tls),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -140,8 +148,11 @@ class Run {
     Reload outcome;
     if (read) {
       outcome = take_over(config_, *read);
+      config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
+      const Status keys = co_await node_.reload_keys();
+      if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
       spdlog::warn("msg=\"the configuration stays as it is\" why=\"{}\"", outcome.error);
@@ -162,7 +173,9 @@ class Run {
   Task<void> apply() {
     change_log(config_.log_level, config_.log_format);
     read_only_ = config_.read_only;
-    spans_.send_to(*parse_collector(config_.trace_endpoint), config_.trace_one_in);
+    Collector collector = *parse_collector(config_.trace_endpoint);
+    collector.ca_file = config_.trace_ca_file;
+    spans_.send_to(std::move(collector), config_.trace_one_in);
     if (!opening_ || ending_) co_return;  // it comes by here again, or never needs it
     node::NodeConfig changed = node_config(config_);
     co_await node_.change(std::move(changed));
@@ -204,6 +217,7 @@ class Run {
     options.host = *config_.bind;
     options.port = config_.node().http_port;
     options.share_port = share_port;
+    options.tls = tls_.http();
     budget_.configure(options);
     return options;
   }
@@ -304,8 +318,9 @@ class Run {
         "data=\"{}\"",
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
-    print_now(fmt::format("{} serves http://{}:{} (nodes: port {}), data in {}", name,
-                          *config_.bind, self.http_port, self.peer_port, config_.data_dir));
+    print_now(fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
+                          tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
+                          self.peer_port, config_.data_dir));
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
@@ -319,6 +334,7 @@ class Run {
   node::Node& node_;
   SpanExport& spans_;
   ProcessBudget& budget_;
+  const TlsService& tls_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -330,6 +346,8 @@ class Run {
 
 Status serve(const ServeCommand& command, const Config& config) {
   ProcessBudget budget(config, net::read_cgroup_limits());
+  const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
+  if (!tls) return tls.error();
   const Result<std::vector<std::string>> warnings = restrict_data_directory(config.data_dir);
   if (!warnings) return warnings.error();
   for (const std::string& warning : *warnings)
@@ -337,6 +355,7 @@ Status serve(const ServeCommand& command, const Config& config) {
   net::IoWorldOptions options;
   options.loops = budget.loops();
   options.peers.queued_bytes_max = budget.memory().peer_queue;
+  options.peers.tls = (*tls)->peers();
   options.peer_host = *config.bind;
   options.peer_port = config.node().peer_port;
   net::IoWorld world(options);
@@ -352,14 +371,23 @@ Status serve(const ServeCommand& command, const Config& config) {
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };
-  told.resources = [&budget] { return budget.resources(); };
+  if (const MasterKeySource keys{config.encryption_key_file, config.encryption_key_command};
+      keys.is_set()) {
+    disable_core_dumps();
+    told.load_master_keys = [keys] { return load_master_keys(keys); };
+  }
+  told.resources = [&budget, &tls] {
+    Resources found = budget.resources();
+    found.tls = (*tls)->report();
+    return found;
+  };
   told.reload = [&running] { return running->reload(); };
   Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
   if (!node) return node.error();
   (*node)->start();
   bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans, budget);
+    Run run(command, config, world, **node, spans, budget, **tls);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     run.begin();
@@ -383,8 +411,9 @@ Result<Config> read_config(const ServeCommand& command) {
     if (!read) return read.error();
     text = *std::move(read);
   }
-  Result<Config> config = settle_config(command, text, from_environment);
+  Result<Config> config = settle_config(command, text, from_environment, path_is_taken);
   if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
   return config;
 }
 

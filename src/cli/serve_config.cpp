@@ -1,6 +1,6 @@
 #include "cli/serve.hpp"
 #include "cli/settings.hpp"
-#include "cluster/state/rules.hpp"
+#include "cli/tls/tls_settings.hpp"
 
 #include <string>
 #include <utility>
@@ -60,7 +60,7 @@ void found_alone(Config& config) {
 }  // namespace
 
 Result<Config> settle_config(const ServeCommand& command, const std::optional<std::string>& file,
-                             const Environment& environment) {
+                             const Environment& environment, const FileExists& file_exists) {
   Result<Config> config = Config();
   if (file) config = parse_config(*file, command.config.value_or("the configuration"));
   if (!config) return config;
@@ -68,14 +68,14 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   if (const Status applied = apply_flags(command, *config); !applied) return applied.error();
   if (config->bind && config->bind->empty()) config->bind.reset();
   const Status settled = settle_addresses(*config);
-  if (!config->insecure && !cluster::is_loopback(*config->bind))
-    return Error{ErrorCode::denied,
-                 "refused to listen on " + *config->bind +
-                     ": traffic is not authenticated or encrypted, so any client that reaches this "
-                     "address can read and change all data. Listen on 127.0.0.1, or add --insecure "
-                     "on a trusted network"};
+  if (const Status secured = settle_security(*config, file_exists); !secured)
+    return secured.error();
+  if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
   if (!settled) return settled.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
+  if (!config->encryption_key_file.empty() && !config->encryption_key_command.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "encryption_key_file and encryption_key_command are both set; use only one"};
   if (config->bootstrap_expect > 1U && config->join.empty())
     return Error{ErrorCode::invalid_argument,
                  "--bootstrap-expect needs --join with the founders' addresses, or with a DNS name "

@@ -1,6 +1,8 @@
 #include "cli/settings.hpp"
 
+#include "cli/secret_command.hpp"
 #include "cli/span_export.hpp"
+#include "cli/tls/tls_settings.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -74,15 +76,17 @@ void set_join(Config& config, const std::string& text) {
   }
 }
 
+template <auto Member>
 void set_names(Config& config, const std::string& text) {
-  config.http_names.clear();
+  (config.*Member).clear();
   for (std::size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size()) + 1)
-    config.http_names.push_back(text.substr(at, text.find(',', at) - at));
+    (config.*Member).push_back(text.substr(at, text.find(',', at) - at));
 }
 
+template <auto Member>
 std::string show_names(const Config& config) {
   std::string text;
-  for (const std::string& name : config.http_names) text += (text.empty() ? "" : ",") + name;
+  for (const std::string& name : config.*Member) text += (text.empty() ? "" : ",") + name;
   return text;
 }
 
@@ -114,8 +118,8 @@ constexpr std::array table{
          .help = "Local address to listen on. If empty, the node's host or 127.0.0.1."}),
     plain<&Config::insecure>({.name = "insecure",
                               .kind = Kind::truth,
-                              .help = "Allow listening on addresses that other machines can reach. "
-                                      "Traffic is neither authenticated nor encrypted."}),
+                              .help = "Allow listening on addresses that other machines can reach "
+                                      "without requiring TLS and authentication."}),
     Setting{.name = "join",
             .kind = Kind::places,
             .value = "HOST:PEERPORT",
@@ -144,8 +148,48 @@ constexpr std::array table{
         .flag = "--http-name",
         .help = "Host names, besides the node's address, that clients may use; \"*\" allows any.",
         .live = true,
-        .set = set_names,
-        .show = show_names},
+        .set = set_names<&Config::http_names>,
+        .show = show_names<&Config::http_names>},
+    plain<&Config::auth>({.name = "auth",
+                          .words = "off permissive required",
+                          .help = "Whether clients must authenticate; permissive checks "
+                                  "credentials but also serves requests without any.",
+                          .live = true}),
+    plain<&Config::admin_token_file>(
+        {.name = "admin_token_file",
+         .value = "FILE",
+         .help = "File with a token that the node enrolls, once, for the user admin.",
+         .live = true}),
+    plain<&Config::auth_max_staleness_seconds>(
+        {.name = "auth_max_staleness_seconds",
+         .kind = Kind::number,
+         .least = 0,
+         .most = 31'536'000,
+         .help = "Refuse credentials after this long without contact to the metadata leader; 0 "
+                 "for no limit.",
+         .live = true}),
+    plain<&Config::audit_dir>(
+        {.name = "audit_dir",
+         .value = "DIR",
+         .help = "Directory of this node's audit log. If empty, audit in the data directory."}),
+    plain<&Config::audit_max_mib>({.name = "audit_max_mib",
+                                   .kind = Kind::number,
+                                   .least = 1,
+                                   .most = 1 << 20,
+                                   .help = "Size in MiB of all audit files together.",
+                                   .live = true}),
+    Setting{.name = "audit_buckets",
+            .kind = Kind::list,
+            .value = "BUCKET",
+            .help = "Buckets whose data access is written to the audit log; \"*\" for all.",
+            .live = true,
+            .set = set_names<&Config::audit_buckets>,
+            .show = show_names<&Config::audit_buckets>},
+    plain<&Config::audit_key_names>(
+        {.name = "audit_key_names",
+         .kind = Kind::truth,
+         .help = "Write key names to the audit log, which is not encrypted, instead of hashes.",
+         .live = true}),
     plain<&Config::query_plus_literal>(
         {.name = "query_plus_literal",
          .kind = Kind::truth,
@@ -189,6 +233,15 @@ constexpr std::array table{
          .least = 1,
          .most = 1 << 12,
          .help = "Size in MiB at which a memtable is flushed; counts toward memory_mib."}),
+    plain<&Config::encryption_key_file>(
+        {.name = "encryption_key_file",
+         .value = "FILE",
+         .help = "File with the master keys for encryption at rest. A reload reads it again."}),
+    plain<&Config::encryption_key_command>(
+        {.name = "encryption_key_command",
+         .value = "COMMAND",
+         .help = "Command that prints the master keys, instead of a key file. It runs without a "
+                 "shell."}),
     plain<&Config::scrub_mib_per_second>(
         {.name = "scrub_mib_per_second",
          .kind = Kind::number,
@@ -231,6 +284,11 @@ constexpr std::array table{
          .value = "URL",
          .help = "OTLP/HTTP collector for traces, such as http://127.0.0.1:4318. If empty, traces "
                  "are not exported.",
+         .live = true}),
+    plain<&Config::trace_ca_file>(
+        {.name = "trace_ca_file",
+         .value = "FILE",
+         .help = "CAs that verify an https trace_endpoint. If empty, the system's CAs are used.",
          .live = true}),
     plain<&Config::trace_one_in>({.name = "trace_one_in",
                                   .kind = Kind::number,
@@ -284,11 +342,19 @@ std::string problem_with(const Setting& setting, const std::string& text) {
 
 }  // namespace
 
-std::span<const Setting> settings() { return table; }
+std::span<const Setting> settings() {
+  static const std::vector<Setting> all = [] {
+    std::vector<Setting> joined(table.begin(), table.end());
+    joined.insert(joined.end(), tls_settings().begin(), tls_settings().end());
+    return joined;
+  }();
+  return all;
+}
 
 const Setting* setting_named(std::string_view name) {
-  const auto* const at = std::ranges::find(table, name, &Setting::name);
-  return at != table.end() ? at : nullptr;
+  const std::span<const Setting> all = settings();
+  const auto at = std::ranges::find(all, name, &Setting::name);
+  return at != all.end() ? &*at : nullptr;
 }
 
 Status apply(Config& config, const Setting& setting, const std::string& text, Origin origin) {
@@ -301,7 +367,7 @@ Status apply(Config& config, const Setting& setting, const std::string& text, Or
 
 Status apply_environment(Config& config,
                          const std::function<std::string(const std::string&)>& value_of) {
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     if (setting.alone && config.founds()) continue;  // its [[node]] table says it
     const std::string text = value_of(environment_name(setting));
     if (text.empty()) continue;
@@ -326,6 +392,10 @@ std::string flag_name(const Setting& setting) {
   return name;
 }
 
+std::string displayed(const Setting& setting, const std::string& text) {
+  return setting.value == "COMMAND" ? redacted_command(text) : text;
+}
+
 std::string toml_line(const Setting& setting, const std::string& text) {
   std::string value = text;
   if (setting.kind == Kind::number && text.empty()) value = std::to_string(setting.least);
@@ -341,11 +411,11 @@ std::string toml_line(const Setting& setting, const std::string& text) {
 
 std::string settings_json(const Config& config) {
   nlohmann::ordered_json all = nlohmann::ordered_json::array();
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     const auto origin = config.origins.find(setting.name);
     all.push_back(
         {{"name", setting.name},
-         {"value", setting.show(config)},
+         {"value", displayed(setting, setting.show(config))},
          {"origin", name(origin != config.origins.end() ? origin->second : Origin::standard)},
          {"live", setting.live}});
   }
@@ -357,7 +427,7 @@ std::string sample_file() {
   std::string text =
       "# Ouro node configuration. Flags override the environment, which overrides this file.\n"
       "# All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
-  for (const Setting& setting : table)
+  for (const Setting& setting : settings())
     text += fmt::format("\n# {}\n#{}", setting.help, toml_line(setting, setting.show(standard)));
   return text;
 }
@@ -365,7 +435,7 @@ std::string sample_file() {
 std::string settings_table() {
   const Config standard;
   std::string text = "| setting | environment | default | meaning |\n|---|---|---|---|\n";
-  for (const Setting& setting : table) {
+  for (const Setting& setting : settings()) {
     const std::string shown = setting.show(standard);
     text += fmt::format("| `{}` | `{}` | {} | {}{} |\n", setting.name, environment_name(setting),
                         shown.empty() ? "" : "`" + shown + "`", setting.help,

@@ -48,6 +48,9 @@ std::string environment_name(const Setting& setting);
 /// "--http-port"
 std::string flag_name(const Setting& setting);
 
+/// `text`, a value of `setting`, without the parts that may be secret.
+std::string displayed(const Setting& setting, const std::string& text);
+
 /// A line of TOML, "loops = 2".
 std::string toml_line(const Setting& setting, const std::string& text);
 

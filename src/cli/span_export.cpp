@@ -23,10 +23,11 @@ constexpr std::chrono::milliseconds pause_least = 1s, pause_most = 30s;
 }  // namespace
 
 Result<Collector> parse_collector(const std::string& text) {
-  constexpr std::string_view scheme = "http://";
+  const bool tls = text.starts_with("https://");
+  const std::string_view scheme = tls ? "https://" : "http://";
   const Error wrong{ErrorCode::invalid_argument,
-                    "must be http://HOST[:PORT][/PATH], such as http://127.0.0.1:4318 (TLS is not "
-                    "supported: forward through a local collector)"};
+                    "must be http://HOST[:PORT][/PATH] or the same with https, such as "
+                    "http://127.0.0.1:4318"};
   Collector collector;
   if (text.empty()) return collector;
   if (!text.starts_with(scheme)) return wrong;
@@ -36,6 +37,7 @@ Result<Collector> parse_collector(const std::string& text) {
   if (colon == place.npos || place.ends_with(']')) place += ":" + std::to_string(collector.port);
   const Result<PeerPlace> address = parse_peer_place(place);
   if (!address || text.find_first_of(" \t\r\n#") != text.npos) return wrong;
+  collector.tls = tls;
   collector.host = address->host;
   collector.port = address->port;
   if (slash + 1 < text.size()) collector.path = text.substr(slash);
@@ -136,6 +138,7 @@ std::optional<std::chrono::seconds> SpanExport::send(const std::vector<Span>& ba
   request.host = collector.host;
   request.port = collector.port;
   request.target = collector.path;
+  if (collector.tls) request.tls = net::HttpClientTls{collector.ca_file};
   request.fields = {{"Content-Type", "application/json"}};
   request.body = otlp_json(batch, node);
   {

@@ -24,10 +24,12 @@ struct Collector {
   std::string host;  ///< Empty: there is none.
   std::uint16_t port = 4318;
   std::string path = "/v1/traces";
+  bool tls = false;
+  std::string ca_file{};  ///< The only CAs to trust. Empty: the system's.
 
   bool operator==(const Collector&) const = default;
 };
-/// "http://HOST[:PORT][/PATH]", or empty text. Error invalid_argument says what it must be.
+/// "http[s]://HOST[:PORT][/PATH]", or empty text. Error invalid_argument says what it must be.
 Result<Collector> parse_collector(const std::string& text);
 
 /// The delay that a Retry-After field asks for, in seconds or as a date; at most ten minutes. Zero

@@ -1,9 +1,11 @@
 #include "client/client.hpp"
 
+#include "net/http/http_codec.hpp"
 #include "runtime/url.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::client {
@@ -11,6 +13,8 @@ namespace {
 
 // The server's deadline passes first, so that its answer says what is known.
 constexpr std::chrono::milliseconds grace = std::chrono::seconds(2);
+// A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
+constexpr std::uint64_t answer_size_max = std::uint64_t{512} << 20;
 
 std::string name_path(std::string_view bucket, std::string_view key) {
   return percent_encode(bucket, false) + "/" + percent_encode(key, true);
@@ -22,6 +26,7 @@ net::HttpClientRequest request_for(std::string method, std::string target,
   request.method = std::move(method);
   request.target = std::move(target);
   request.timeout = timeout + grace;
+  request.response_body_max = answer_size_max;
   return request;
 }
 
@@ -50,6 +55,7 @@ Answer read_answer(net::HttpClientResponse response) {
   answer.etag = response.field("ETag");
   answer.replicas = response.field("Ouro-Replicas");
   answer.body = std::move(response.body);
+  answer.fields = std::move(response.fields);
   if (answer.content_type == "application/problem+json") read_problem(answer);
   return answer;
 }
@@ -59,6 +65,7 @@ bool worth_another(const Result<Answer>& answer, bool reads) {
   if (answer) return answer->retryable && !answer->indeterminate;
   switch (answer.error().code) {
     case ErrorCode::unreachable:
+    case ErrorCode::untrusted:
       return true;
     case ErrorCode::connection_lost:
     case ErrorCode::timeout:
@@ -70,6 +77,12 @@ bool worth_another(const Result<Answer>& answer, bool reads) {
 
 }  // namespace
 
+std::string_view Answer::field(std::string_view name) const {
+  for (const auto& [field_name, value] : fields)
+    if (net::same_token(field_name, name)) return value;
+  return {};
+}
+
 Result<Answer> Client::get(std::string_view bucket, std::string_view key, const Options& options) {
   return ask(request_for("GET", key_target(bucket, key, options), options.timeout));
 }
@@ -77,6 +90,7 @@ Result<Answer> Client::get(std::string_view bucket, std::string_view key, const 
 Result<Answer> Client::put(std::string_view bucket, std::string_view key, std::string value,
                            const Options& options) {
   auto request = request_for("PUT", key_target(bucket, key, options), options.timeout);
+  request.fields = options.fields;
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
   if (options.ttl_seconds)
@@ -88,6 +102,7 @@ Result<Answer> Client::put(std::string_view bucket, std::string_view key, std::s
 Result<Answer> Client::remove(std::string_view bucket, std::string_view key,
                               const Options& options) {
   auto request = request_for("DELETE", key_target(bucket, key, options), options.timeout);
+  request.fields = options.fields;
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   return ask(std::move(request));
 }
@@ -116,7 +131,14 @@ Result<Answer> Client::post(const std::string& target, std::string document,
 Result<Answer> Client::ask(net::HttpClientRequest request) {
   const bool reads = request.method == "GET";
   Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is named"};
+  const auto authorizes = [](const auto& field) {
+    return net::same_token(field.first, "Authorization");
+  };
+  if (!credentials_.token.empty() && std::ranges::none_of(request.fields, authorizes))
+    request.fields.emplace_back("Authorization", "Bearer " + credentials_.token);
+  const net::HttpClientTls tls{credentials_.ca_file, credentials_.cert_file, credentials_.key_file};
   for (const Endpoint& node : nodes_) {
+    request.tls = node.tls ? std::optional(tls) : std::nullopt;
     request.host = node.host;
     request.port = node.port;
     Result<net::HttpClientResponse> response = http_.send(request);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "client/credentials.hpp"
 #include "client/endpoint.hpp"
 #include "net/http/http_client.hpp"
 
@@ -25,6 +26,8 @@ struct Options {
   std::optional<std::string> context;        ///< Of an earlier answer; for writes.
   std::optional<std::string> content_type;   ///< For put.
   std::optional<std::uint64_t> ttl_seconds;  ///< For put: so long the value stays.
+  /// More header fields for put and remove, such as If-Match.
+  std::vector<std::pair<std::string, std::string>> fields{};
 };
 
 /// What a node answered.
@@ -40,7 +43,10 @@ struct Answer {
   std::string detail;
   bool retryable = false;
   bool indeterminate = false;
+  std::vector<std::pair<std::string, std::string>> fields{};  ///< All header fields.
 
+  /// The first value of a header field, by its name in any case; null data if it is absent.
+  std::string_view field(std::string_view name) const;
   bool ok() const { return status >= 200 && status < 300; }
 };
 
@@ -48,11 +54,15 @@ struct Answer {
 /// a retry may help. A write whose outcome is not known is never repeated. One thread at a time.
 ///
 /// Errors: unreachable (no node could be reached: nothing was done); connection_lost and timeout
-/// (for writes, the outcome is not known); corruption (not an answer of Ouro).
+/// (for writes, the outcome is not known); corruption (not an answer of Ouro); untrusted (a
+/// certificate was rejected: nothing was done).
 class Client {
  public:
   /// `nodes` are at least one.
   explicit Client(std::vector<Endpoint> nodes) : nodes_(std::move(nodes)) {}
+  /// The credentials go to these nodes only: the client follows no redirect.
+  Client(std::vector<Endpoint> nodes, Credentials credentials)
+      : nodes_(std::move(nodes)), credentials_(std::move(credentials)) {}
 
   Result<Answer> get(std::string_view bucket, std::string_view key, const Options& options);
   Result<Answer> put(std::string_view bucket, std::string_view key, std::string value,
@@ -75,6 +85,7 @@ class Client {
   Result<Answer> ask(net::HttpClientRequest request);
 
   std::vector<Endpoint> nodes_;
+  Credentials credentials_;
   net::HttpClient http_;
 };
 

@@ -6,17 +6,19 @@ namespace ouro::client {
 namespace {
 
 Error not_a_node(std::string_view text) {
-  return Error{ErrorCode::invalid_argument, "\"" + std::string(text) +
-                                                "\" is no node: write host:port or "
-                                                "http://host:port, such as 127.0.0.1:7070"};
+  if (text.find('@') != text.npos)  // not quoted: it may hold a password
+    return Error{ErrorCode::invalid_argument, "a node's address cannot contain credentials"};
+  return Error{ErrorCode::invalid_argument,
+               "\"" + std::string(text) +
+                   "\" is no node: write host:port, http://host:port or "
+                   "https://host:port, such as 127.0.0.1:7070"};
 }
 
-Result<Endpoint> parse_endpoint(std::string_view text) {
-  constexpr std::string_view scheme = "http://";
-  if (text.starts_with("https://"))
-    return Error{ErrorCode::unsupported, "https is not supported yet: write http://host:port"};
-  std::string_view rest = text;
-  if (rest.starts_with(scheme)) rest.remove_prefix(scheme.size());
+Result<Endpoint> parse_endpoint(std::string_view text,
+                                const std::function<bool(std::string_view)>& uses_tls) {
+  const bool https = text.starts_with("https://");
+  const bool has_scheme = https || text.starts_with("http://");
+  std::string_view rest = has_scheme ? text.substr(text.find("//") + 2) : text;
   if (rest.ends_with('/')) rest.remove_suffix(1);
 
   Endpoint endpoint;
@@ -33,6 +35,7 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   }
   if (endpoint.host.empty() || endpoint.host.find_first_of("/?#@ ") != std::string::npos)
     return not_a_node(text);
+  endpoint.tls = has_scheme ? https : uses_tls(endpoint.host);
   if (port.empty()) return endpoint;
   const char* const last = port.data() + port.size();
   const auto [end, error] = std::from_chars(port.data() + 1, last, endpoint.port);
@@ -45,14 +48,20 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
 
 std::string Endpoint::url() const {
   const bool is_ipv6 = host.find(':') != host.npos;
-  return "http://" + (is_ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+  return (tls ? "https://" : "http://") + (is_ipv6 ? "[" + host + "]" : host) + ":" +
+         std::to_string(port);
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view list) {
+  return parse_endpoints(list, [](std::string_view) { return false; });
+}
+
+Result<std::vector<Endpoint>> parse_endpoints(
+    std::string_view list, const std::function<bool(std::string_view)>& uses_tls) {
   std::vector<Endpoint> endpoints;
   for (;;) {
     const std::size_t comma = list.find(',');
-    Result<Endpoint> endpoint = parse_endpoint(list.substr(0, comma));
+    Result<Endpoint> endpoint = parse_endpoint(list.substr(0, comma), uses_tls);
     if (!endpoint) return endpoint.error();
     endpoints.push_back(*std::move(endpoint));
     if (comma == list.npos) return endpoints;

@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,13 +14,18 @@ namespace ouro::client {
 struct Endpoint {
   std::string host;  ///< Without the brackets that IPv6 addresses have in a URL.
   std::uint16_t port = 7070;
+  bool tls = false;
 
   /// "http://127.0.0.1:7070"
   std::string url() const;
 };
 
-/// Nodes separated by commas, each "host", "host:port", "[::1]:port" or "http://host:port". Errors:
-/// invalid_argument names the part that is not one; unsupported for https.
+/// Nodes separated by commas, each "host", "host:port", "[::1]:port", "http://host:port" or
+/// "https://host:port". Error invalid_argument names the part that is not one.
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view list);
+
+/// The same; `uses_tls` decides, by its host, for each node that has no scheme.
+Result<std::vector<Endpoint>> parse_endpoints(
+    std::string_view list, const std::function<bool(std::string_view)>& uses_tls);
 
 }  // namespace ouro::client

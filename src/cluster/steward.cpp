@@ -167,12 +167,17 @@ Task<void> Steward::release_buckets() {
   const std::shared_ptr<const State> state = parts_.metadata.state();
   const Instant now = parts_.loop.clock().now();
   std::map<Epoch, Instant> since;
-  std::optional<HoldBucket> over;
-  for (const auto& [name, epoch] : state->held) {
+  const auto is_abandoned = [&](Epoch epoch) {
     const auto known = held_since_.find(epoch);
     since[epoch] = known != held_since_.end() ? known->second : now;
-    if (now - since[epoch] >= hold_time) over = HoldBucket{name, epoch};
-  }
+    return now - since[epoch] >= hold_time;
+  };
+  std::optional<CommandBody> over;
+  for (const auto& [name, epoch] : state->held)
+    if (is_abandoned(epoch)) over = HoldBucket{name, epoch};
+  for (const auto& [name, bucket] : state->strong)
+    if (bucket.phase == StrongPhase::creating && is_abandoned(bucket.since))
+      over = CreateStrong{name, CreateStep::cancel, bucket.since};
   held_since_ = std::move(since);
   if (!over) co_return;
   CommandBody body = *std::move(over);

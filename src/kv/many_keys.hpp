@@ -3,6 +3,7 @@
 
 #include "base/lane.hpp"
 #include "engine/db.hpp"
+#include "kv/backup/backup_path.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/coordinator/batch_path.hpp"
 #include "kv/feed/watch_path.hpp"
@@ -39,11 +40,13 @@ class ManyKeys final : public PeerHandler {
         lists_({parts.with, source_}, parts.coordinator, batches_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
                   parts.with.self, parts.run}),
-        watches_(parts.with, changes_, source_, parts.coordinator) {}
+        watches_(parts.with, changes_, source_, parts.coordinator),
+        backups_({parts.with, source_, parts.db, parts.lane}) {}
 
   Batcher& batcher() { return batches_; }
   Lister& lister() { return lists_; }
   Watcher& watcher() { return watches_; }
+  BackupSource& backup_source() { return backups_; }
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
 
@@ -57,6 +60,7 @@ class ManyKeys final : public PeerHandler {
   ListPath lists_;
   FeedSource changes_;
   WatchPath watches_;
+  BackupPath backups_;
 };
 
 }  // namespace ouro::kv

@@ -151,6 +151,10 @@ kv_sources = files(
   'repair/range_rebuild.cpp',
   'repair/rebuild_marker.cpp',
   'storage/rebuild_gate.cpp',
+  'backup/backup_path.cpp',
+  'backup/bucket_names.cpp',
+  'backup/range_walk.cpp',
+  'scan/resume_position.cpp',
 )
 
 kv = declare_dependency(

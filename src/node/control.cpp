@@ -113,6 +113,7 @@ Task<Status> Control::begin(const bool& closing) {
   for (const cluster::Contact& contact : *contacts)
     known.push_back({contact.node, contact.host, contact.port});
   if (const auto state = metadata_.state()) adopt_founding(state->founding_id);
+  keys_.distribute();
   loop.peers().serve(*this);
   if (auto reason = co_await monitor_.check_at_start(known)) {
     if (reason->permanent) co_await remember_refusal(reason->error.message);
@@ -230,6 +231,10 @@ Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
   return metadata_.answer(from, std::move(request), deadline);
 }
 
+Task<Message> Control::answer_stranger(const std::string& key, Message request, Instant deadline) {
+  return answer(NodeId{}, keys_.with_key(std::move(request), key), deadline);
+}
+
 Message Control::answer_probe(const Message& request) {
   const Result<NodeDescription> sender = decode_probe(request);
   if (!sender) return cluster::refused_message();
@@ -316,9 +321,11 @@ void Control::state_changed() {
     return state->members.contains(entry.first) || state->removed.contains(entry.first);
   });
   set_addresses();
+  keys_.distribute();
   look_at_own_fate();
   steward_.wake();
   if (mover_) mover_->wake();
+  if (listener_) listener_();
 }
 
 // Every loop talks to all members, and for a moment to those that are none any more, so that they
@@ -427,6 +434,7 @@ Task<void> Control::look_regularly() {
     if (closing_) break;
     remember_looks();  // whoever is slow is not always told as a change
     look_at_disks();
+    if (fence_.may_mint() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
     if (forget_moved() || !departed_.empty()) set_addresses();
   }
 }

@@ -12,6 +12,7 @@
 #include "kv/transfer/mover.hpp"
 #include "node/bootstrap/identity_monitor.hpp"
 #include "node/node.hpp"
+#include "node/peer_key_registry.hpp"
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/peers.hpp"
@@ -48,6 +49,8 @@ class Control final : private PeerHandler {
   Task<Status> begin(const bool& closing);
   /// Once the data loops can answer: fetches and drops arcs, and registers this run.
   void serve(kv::TransferHomes& homes);
+  /// `listener` is called after every change of the metadata from now on.
+  void on_change(std::function<void()> listener) { listener_ = std::move(listener); }
   /// This run may coordinate writes, and is connected to the others: to all, or to most once
   /// `patience` is over, for some may be down.
   bool is_settled(Instant patience) const;
@@ -72,6 +75,7 @@ class Control final : private PeerHandler {
   };
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline) override;
   void turned_away(const PeerIdentity& caller) override;
   Message answer_probe(const Message& request);
   Task<Message> answer_part(Message request, Instant deadline);
@@ -99,6 +103,7 @@ class Control final : private PeerHandler {
 
   Parts parts_;
   std::function<void(Error)> failed_;
+  std::function<void()> listener_;
   cluster::ReplicatedMetadata metadata_;
   cluster::Liveness liveness_;
   cluster::Sightings sightings_;
@@ -107,6 +112,7 @@ class Control final : private PeerHandler {
   std::unique_ptr<kv::Mover> mover_;
   kv::ViewFence fence_;
   IdentityMonitor monitor_;
+  PeerKeyRegistry keys_{parts_.world, metadata_, parts_.identity.node};
   std::map<NodeId, PeerAddress> present_;  // as the loops were last told
   std::map<NodeId, Departed> departed_;    // removed a moment ago: they still hear of it
   /// Members that others told of and the log here does not name yet: one of them may be the leader

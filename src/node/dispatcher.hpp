@@ -11,8 +11,12 @@ namespace ouro::node {
 class Dispatcher final : public PeerHandler {
  public:
   Dispatcher(PeerHandler& store, const api::NodeDocuments& documents, PeerHandler& refill,
-             const kv::RebuildGate& rebuilding)
-      : store_(store), documents_(documents), refill_(refill), rebuilding_(rebuilding) {}
+             const kv::RebuildGate& rebuilding, PeerHandler& shards)
+      : store_(store),
+        documents_(documents),
+        refill_(refill),
+        rebuilding_(rebuilding),
+        shards_(shards) {}
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
 
@@ -21,6 +25,7 @@ class Dispatcher final : public PeerHandler {
   const api::NodeDocuments& documents_;
   PeerHandler& refill_;
   const kv::RebuildGate& rebuilding_;
+  PeerHandler& shards_;
 };
 
 }  // namespace ouro::node

@@ -1,10 +1,6 @@
 #include "node/node.hpp"
 
-#include "api/admin/liveness_json.hpp"
-#include "api/admin/repair_json.hpp"
 #include "api/http/text.hpp"
-#include "api/monitoring/documents/arcs_json.hpp"
-#include "api/monitoring/documents/log_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
@@ -16,14 +12,17 @@
 #include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
+#include "node/data_documents.hpp"
 #include "node/join.hpp"
 #include "node/memory_plan.hpp"
+#include "node/node_access.hpp"
 #include "node/readiness.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
 #include "node/self_check.hpp"
 #include "node/shard.hpp"
 #include "node/storage.hpp"
+#include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
 #include "runtime/reply.hpp"
 
@@ -68,6 +67,8 @@ class Node::Impl {
     storage_.plan_lane.reset();
     storage_.list_lane.reset();
     storage_.upkeep_lane.reset();
+    storage_.key_lane.reset();
+    if (strong_) strong_->shut();
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
@@ -81,6 +82,7 @@ class Node::Impl {
     return on_executor(world_.control().executor(), change_here(std::move(config)));
   }
 
+  Task<Status> reload_keys() { return supervisor_.reload_keys(); }
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
 
@@ -97,6 +99,7 @@ class Node::Impl {
   const cluster::Metadata& metadata() const { return control_->metadata(); }
   cluster::Administration& administration() { return *administration_; }
   kv::RepairDesk& repair() { return *repair_; }
+  StrongSupervisor& strong() { return *strong_; }
   Shard& shard(std::size_t loop) { return *shards_.at(loop); }
   /// Probes and scrapers keep coming: only who uses data counts.
   void note_client(std::size_t loop, const HttpHead& head) {
@@ -180,7 +183,8 @@ class Node::Impl {
     co_await std::move(observing);
     begin_scrub();
     supervisor_.start_upkeep();
-    co_return Status();
+    if (const Status started = strong_->start(); !started) co_return started;
+    co_return co_await access_->start();
   }
 
   void begin_scrub() {
@@ -220,6 +224,7 @@ class Node::Impl {
   Task<void> change_here(NodeConfig config) {
     administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
+    co_await access_->change(config.access);
     const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
                              config.slow_request, config.query_plus_literal};
     for (const auto& shard : shards_) {
@@ -233,6 +238,15 @@ class Node::Impl {
 
   Status build_shards(kv::HomeMap map) {
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
+    access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
+                                      identity_->node},
+                    config_);
+    strong_.emplace(StrongSupervisor::Parts{world_, storage_, config_, control_->metadata(),
+                                            *administration_, identity_->node,
+                                            [this](engine::Db& db) {
+                                              scrub_->add({"strong", db});
+                                            }});
+    control_->on_change([this] { strong_->wake(); });
     const Shard::Parts parts{*storage_.data,
                              reader_,
                              hint_reader_,
@@ -257,7 +271,9 @@ class Node::Impl {
                              config_.slow_request,
                              config_.query_plus_literal,
                              &value_throttle_,
-                             memory_.responses_per_loop};
+                             memory_.responses_per_loop,
+                             &access_->control(),
+                             &strong_->loops()};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
     for (const auto& shard : shards_) {
@@ -289,47 +305,13 @@ class Node::Impl {
 
   /// Those that tell of the whole node.
   void provide_documents(api::NodeDocuments& documents) {
-    documents.provide("anti-entropy", [this](api::DocumentRequest request) {
-      return tell_repair(request.parameter("arcs") == "all");
-    });
+    provide_data_documents(documents,
+                           {world_.control(), *control_, *administration_, *repair_, *arcs_});
     documents.provide("config", [this](const api::DocumentRequest&) { return tell_settings(); });
     if (config_.reload)
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });
-    documents.provide("incoming", [this](const api::DocumentRequest&) { return tell_incoming(); });
-    documents.provide("arcs", [this](const api::DocumentRequest&) { return tell_arcs(); });
-    documents.provide("sightings", [this](const api::DocumentRequest& request) {
-      return on_executor(world_.control().executor(), tell_sightings(request.parameter("of")));
-    });
-    documents.provide("log", tell_log);
+    access_->provide(documents);
     supervisor_.provide(documents);
-  }
-
-  static Task<std::string> tell_log(api::DocumentRequest request) {
-    co_return api::log_json(process_log(), request);
-  }
-
-  Task<std::string> tell_incoming() const {
-    const std::vector<cluster::IncomingArc> incoming = co_await administration_->incoming();
-    co_return api::incoming_json(*administration_->state(), incoming);
-  }
-
-  Task<std::string> tell_arcs() const {
-    const kv::ArcFigures figures = co_await arcs_->look();
-    co_return api::arcs_json(figures, *control_->metadata().view());
-  }
-
-  // On the control loop.
-  Task<std::string> tell_sightings(std::string only) const {
-    api::ClusterLook look;
-    look.state = control_->metadata().state();
-    look.now = world_.control().clock().now();
-    look.wall = world_.control().clock().wall();
-    co_return api::sightings_json(look, control_->sightings(), only);
-  }
-
-  Task<std::string> tell_repair(bool all_arcs) {
-    const kv::RepairStatus status = co_await repair_->status(all_arcs);
-    co_return api::anti_entropy_json(status, *control_->metadata().view());
   }
 
   kv::RepairLimits repair_limits() const {
@@ -347,6 +329,9 @@ class Node::Impl {
       all.statistics.push_back(&shard->statistics);
       all.pulses.push_back(&shard->pulse);
     }
+    all.access = &access_->control();
+    all.https = config_.https;
+    all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
@@ -358,6 +343,7 @@ class Node::Impl {
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;
+    signs.shard_faults = strong_->faults();
     signs.registered = control_->fence().may_mint();
     signs.epoch = control_->metadata().view()->epoch();
     const std::shared_ptr<const cluster::LivenessView> liveness = control_->liveness().view();
@@ -399,6 +385,7 @@ class Node::Impl {
   Task<void> retire_here() {
     readiness_.retire();
     supervisor_.retire();
+    if (strong_) co_await strong_->retire();
     if (control_) co_await control_->hand_over();
   }
 
@@ -414,6 +401,8 @@ class Node::Impl {
       co_await std::move(closed);
     }
     if (control_) co_await control_->close();
+    if (access_) co_await access_->close();
+    if (strong_) co_await strong_->close();
     for (const auto& shard : shards_) {
       Task<void> closed = on_executor(shard->loop.executor(), shard->close());
       co_await std::move(closed);
@@ -437,6 +426,8 @@ class Node::Impl {
   std::unique_ptr<Control> control_;
   std::unique_ptr<NodeAdministration> administration_;
   std::optional<ClockMonitor> time_;
+  std::optional<NodeAccess> access_;
+  std::optional<StrongSupervisor> strong_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop
@@ -469,6 +460,7 @@ Node::~Node() = default;
 void Node::start() { impl_->start(); }
 Task<Status> Node::ready() { return impl_->ready(); }
 Task<void> Node::change(NodeConfig config) { return impl_->change(std::move(config)); }
+Task<Status> Node::reload_keys() { return impl_->reload_keys(); }
 Task<void> Node::retire() { return impl_->retire(); }
 bool Node::is_retired() const { return impl_->is_retired(); }
 Task<void> Node::interrupt_requests() { return impl_->interrupt_requests(); }
@@ -487,6 +479,12 @@ kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->shard(loop
 kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
 kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
 kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }
+kv::BackupSource& Node::backup_source(std::size_t at) {
+  return impl_->shard(at).many->backup_source();
+}
 kv::Watcher& Node::watcher(std::size_t loop) { return impl_->shard(loop).many->watcher(); }
+strong::Service& Node::strong(std::size_t loop) { return impl_->strong().loops().service(loop); }
+strong::Admin& Node::strong_admin(std::size_t loop) { return impl_->strong().loops().admin(loop); }
+strong::Report Node::shard_report() const { return impl_->strong().report(); }
 
 }  // namespace ouro::node

@@ -6,6 +6,7 @@
 #include "cluster/administration.hpp"
 #include "cluster/state/identity.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/feed/watcher.hpp"
 #include "kv/hints/hint_limits.hpp"
@@ -18,6 +19,7 @@
 #include "runtime/resources.hpp"
 #include "runtime/trace.hpp"
 #include "runtime/world.hpp"
+#include "security/settings.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -28,7 +30,20 @@
 #include <string>
 #include <vector>
 
+namespace ouro::strong {
+class Admin;
+struct Report;
+class Service;
+}  // namespace ouro::strong
+
+namespace ouro {
+class Keyring;
+}  // namespace ouro
+
 namespace ouro::node {
+
+/// Returns the master keys for encryption at rest. May block, and is called on any thread.
+using MasterKeyLoader = std::function<Result<std::shared_ptr<const Keyring>>()>;
 
 /// Where a member of the cluster listens for peers.
 struct Seed {
@@ -65,6 +80,7 @@ struct NodeConfig {
   std::string host;
   std::uint16_t http_port = 0;
   std::uint16_t peer_port = 0;
+  bool https = false;  ///< The HTTP port serves TLS.
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
@@ -85,10 +101,14 @@ struct NodeConfig {
   Duration slow_request = std::chrono::seconds(1);
   SpanSink* spans = nullptr;  ///< Where traces go; null: nowhere. Outlives the node.
 
+  security::AccessSettings access{};
+
   /// What GET /v1/config tells of this node: a JSON object.
   std::string settings = "{}";
   /// Reads the configuration again and tells what became of it, as a JSON object. On loop 0.
   std::function<Task<std::string>()> reload{};
+  /// Called by open() and reload_keys(). Not set: the node's files are not encrypted.
+  MasterKeyLoader load_master_keys{};
 };
 
 /// Builds everything in the order in which it is needed, and takes it down in reverse. No logic.
@@ -114,6 +134,8 @@ class Node {
   /// Takes over from `config` what can change while a node runs: http_names, both rates,
   /// slow_request and settings. After ready(), on any loop.
   Task<void> change(NodeConfig config);
+  /// Loads the master keys again. After an error the node keeps its keys. On any loop.
+  Task<Status> reload_keys();
 
   /// This node will end soon: it says that it is not ready, so that no new clients are sent to it,
   /// and others take over what it leads. It still serves. On any loop.
@@ -144,7 +166,12 @@ class Node {
   kv::Hints& hints(std::size_t loop);
   kv::Batcher& batcher(std::size_t loop);
   kv::Lister& lister(std::size_t loop);
+  kv::BackupSource& backup_source(std::size_t loop);
   kv::Watcher& watcher(std::size_t loop);
+  strong::Service& strong(std::size_t loop);
+  strong::Admin& strong_admin(std::size_t loop);
+  /// Any thread.
+  strong::Report shard_report() const;
 
  private:
   class Impl;

@@ -5,6 +5,7 @@
 #include "cluster/state/state_codec.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/storage.hpp"
+#include "node/strong/disk_trust.hpp"
 #include "raft/storage.hpp"
 
 #include <algorithm>
@@ -130,6 +131,7 @@ Status wait_for(engine::Db& meta, const Takeover& leader, bool accept_log_loss) 
 }
 
 Status accept_backup(engine::Db& meta) {
+  if (const Status noted = record_disk_doubt(meta, DiskDoubt::restored); !noted) return noted;
   const Status skipped = cluster::skip_runs(meta, system_table, boots_after_backup);
   return skipped ? cluster::forget_refusal(meta, system_table) : skipped;
 }

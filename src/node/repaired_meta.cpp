@@ -8,6 +8,7 @@
 #include "kv/storage/tables.hpp"
 #include "node/recovery.hpp"
 #include "node/storage.hpp"
+#include "node/strong/disk_trust.hpp"
 #include "raft/recovery.hpp"
 
 #include <spdlog/spdlog.h>
@@ -107,6 +108,7 @@ Status forget_after_repair(const Storage& storage, FileSystem& files, const Node
   if (*promised)
     if (const Status forgotten = forget(meta, standing, config, random); !forgotten)
       return forgotten;
+  if (const Status noted = record_disk_doubt(meta, DiskDoubt::rolled_back); !noted) return noted;
   const Status skipped = cluster::skip_runs(meta, system_table, runs_left_out);
   if (!skipped) return skipped;
   return write_number(meta, repair_key, *lost);

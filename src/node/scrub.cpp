@@ -32,10 +32,16 @@ void report(const std::string& name, const engine::ScrubProgress& progress) {
 
 Scrub::Scrub(Parts parts)
     : parts_(std::move(parts)),
+      sources_(parts_.sources.begin(), parts_.sources.end()),
       timer_(parts_.loop.clock().make_timer()),
       nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
 
 void Scrub::start() { nursery_.spawn(run()); }
+
+void Scrub::add(Source source) {
+  sources_.push_back(std::move(source));
+  timer_->wake();
+}
 
 void Scrub::set_rate(std::size_t bytes_per_second) {
   parts_.bytes_per_second = bytes_per_second;
@@ -54,7 +60,7 @@ Task<void> Scrub::run() {
       co_await pause(rest_between_rounds);
       continue;
     }
-    for (Source& source : parts_.sources) co_await round(source);
+    for (std::size_t i = 0; i < sources_.size(); ++i) co_await round(sources_[i]);
     if (!closing_) co_await pause(rest_between_rounds);
   }
 }

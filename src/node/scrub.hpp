@@ -8,6 +8,7 @@
 #include "runtime/world.hpp"
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -39,6 +40,8 @@ class Scrub {
   explicit Scrub(Parts parts);
 
   void start();
+  /// Ends the rest between rounds, so that the new source is read soon.
+  void add(Source source);
   /// From the next piece on.
   void set_rate(std::size_t bytes_per_second);
   /// Waits for the piece that is being read.
@@ -50,6 +53,7 @@ class Scrub {
   Task<void> pause(Duration time);
 
   Parts parts_;
+  std::deque<Source> sources_;  // add() leaves references valid
   std::unique_ptr<Timer> timer_;
   Nursery nursery_;
   bool closing_ = false;

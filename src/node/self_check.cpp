@@ -62,6 +62,7 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
                       .fix = "ouro repair status",
                       .blocks_serving = starting_,
                       .transient = true});
+  faults.insert(faults.end(), signs.shard_faults.begin(), signs.shard_faults.end());
   return faults;
 }
 

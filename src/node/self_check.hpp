@@ -22,10 +22,11 @@ struct SelfSigns {
   std::string foreign_peer;      ///< Describes a node of another founding that was met lately.
   bool forgot = false;           ///< See raft::GroupStatus.
   bool registered = true;
-  bool catching_up = false;  ///< With a reachable co-owner, since the start.
-  Epoch epoch = 0;           ///< Applied here.
-  Epoch peer_epoch = 0;      ///< The highest that a live member reports.
-  Epoch missed_epoch = 0;    ///< See kv::Store::missed_epoch().
+  bool catching_up = false;                    ///< With a reachable co-owner, since the start.
+  Epoch epoch = 0;                             ///< Applied here.
+  Epoch peer_epoch = 0;                        ///< The highest that a live member reports.
+  Epoch missed_epoch = 0;                      ///< See kv::Store::missed_epoch().
+  std::vector<api::NodeFault> shard_faults{};  ///< Reported as they are.
 };
 
 /// Turns successive signs into faults. Most signs are faults only if they last. Pure.

@@ -1,11 +1,13 @@
 #include "node/shard.hpp"
 
 #include "api/admin/liveness_json.hpp"
+#include "api/http/access_gate.hpp"
 #include "api/monitoring/documents/hints_json.hpp"
 #include "api/monitoring/documents/requests_json.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "node/clock_monitor.hpp"
+#include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>
@@ -30,15 +32,20 @@ kv::Pace::Limits pace_limits(std::size_t bytes_per_second) {
   return limits;
 }
 
-void tell_finding(const std::string& finding) {
-  spdlog::error("msg=\"replicas differ\" what=\"{}\"", finding);
+// With authentication, users who may see no keys can read the log.
+void tell_finding(const security::AccessControl* access, const std::string& finding) {
+  const bool hidden = access->mode() != security::AuthMode::off;
+  spdlog::error("msg=\"replicas differ\" what=\"{}\"",
+                hidden ? "see ouro repair status, as a user who may list all buckets" : finding);
 }
 
-void tell_refused(const kv::KeyName& name, const kv::Failure& why) {
+void tell_refused(const security::AccessControl* access, const kv::KeyName& name,
+                  const kv::Failure& why) {
+  const bool hidden = access->mode() != security::AuthMode::off;
   spdlog::warn(
       "msg=\"a key of before its bucket was configured is kept aside until the bucket takes it\" "
       "bucket={} key={:?} why={:?}",
-      name.bucket, name.key, why.detail);
+      name.bucket, hidden ? "(hidden)" : name.key, why.detail);
 }
 
 }  // namespace
@@ -60,7 +67,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       repair({parts.db, home, receiver, parts.transfer_lane, on, parts.metadata, parts.self.node,
               &parts.administration, parts.repair, &statistics, &parts.hint_arrivals}),
       scrub({parts.db, home, parts.transfer_lane, on, parts.metadata, governor, parts.self.node,
-             tell_finding, parts.scrub,
+             std::bind_front(tell_finding, parts.access), parts.scrub,
              [&clock = parts.time.clock(at)] { return clock.span().latest; }}),
       nursery(on.executor(), on.clock()),
       documents({parts.time.local_loop(at), parts.metadata, parts.self.node, nursery}),
@@ -154,7 +161,8 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   }
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   dispatcher =
-      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding());
+      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding(),
+                                   parts_.strong->peer_handler(index));
   if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -162,6 +170,8 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     if (view->leaves(parts_.self.node) || view->node(parts_.self.node) == nullptr)
       problems.emplace_back("the node leaves the cluster");
+    if (std::string problem = gate->readiness_problem(); !problem.empty())
+      problems.push_back(std::move(problem));
     return problems;
   };
   const auto trouble = [this](const api::Trouble& what) {
@@ -190,8 +200,13 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       &http_counts,
                                                       trouble,
                                                       store.get(),
-                                                      shutdown_.get_token()},
+                                                      shutdown_.get_token(),
+                                                      &many->backup_source(),
+                                                      &parts_.strong->service(index),
+                                                      &parts_.strong->admin(index)},
                                         parts_.unsent_bytes);
+  gate = std::make_shared<api::AccessGate>(*parts_.access, loop.clock());
+  http->set_gate(gate.get());
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());
@@ -205,8 +220,8 @@ void Shard::build_for_node(const kv::HintCollaborators& with) {
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;
   name_closer = std::make_unique<kv::NameCloser>(leading, limits);
-  former_keys = std::make_unique<kv::FormerKeys>(
-      kv::FormerKeys::Parts{with, *store, parts_.db, parts_.transfer_lane, tell_refused});
+  former_keys = std::make_unique<kv::FormerKeys>(kv::FormerKeys::Parts{
+      with, *store, parts_.db, parts_.transfer_lane, std::bind_front(tell_refused, parts_.access)});
   roll_call = std::make_unique<kv::RollCall>(kv::RollCall::Parts{
       with, parts_.hint_arrivals, parts_.horizon, *former_keys, parts_.repair.interval});
 }
@@ -306,6 +321,7 @@ Task<void> Shard::watch_queue() {
     const Instant due = loop.clock().now() + kv::Door::interval / 4;
     co_await queue_timer_->wait_until(due);
     if (!closing_) door.turn(loop.clock().now(), loop.clock().now() - due);
+    if (!closing_) gate->sweep();
   }
 }
 

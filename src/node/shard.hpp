@@ -47,9 +47,14 @@
 #include <stop_token>
 #include <vector>
 
+namespace ouro::security {
+class AccessControl;
+}
+
 namespace ouro::node {
 
 class ClockMonitor;
+class StrongLoops;
 
 /// Built on the control loop before anything reaches it; after that each is touched on its own loop
 /// only. Borrows what it is given.
@@ -82,6 +87,8 @@ class Shard {
     bool query_plus_literal = false;
     const kv::ValueThrottle* value_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;
+    security::AccessControl* access = nullptr;  ///< Not null.
+    StrongLoops* strong = nullptr;              ///< Not null.
   };
   Shard(Loop& loop, std::size_t index, Parts parts);
 
@@ -151,6 +158,7 @@ class Shard {
   std::unique_ptr<kv::BucketSweep> sweep;
   std::unique_ptr<kv::FormerKeys> former_keys;
   std::unique_ptr<kv::RollCall> roll_call;
+  std::shared_ptr<api::AccessGate> gate;
   std::unique_ptr<api::Handler> http;
   std::unique_ptr<api::Guard> guard;
 

@@ -4,6 +4,7 @@
 #include "engine/maintenance.hpp"
 #include "kv/model/object.hpp"
 #include "kv/storage/tables.hpp"
+#include "node/upkeep/key_rotation.hpp"
 #include "node/upkeep/startup_repair.hpp"
 
 #include <algorithm>
@@ -37,7 +38,29 @@ bool is_written_by_deletes(engine::TableId table, std::string_view value) {
   return object && std::ranges::all_of(object->live, &kv::Sibling::removed);
 }
 
+/// Checks the keys of all databases before any is opened, so that a wrong key changes nothing.
+Status unlock_storage(Storage& storage, World& world, const NodeConfig& config) {
+  storage.files = storage.disk = &world.files();
+  if (!config.load_master_keys) return check_node_keys(world.files(), config.directory, Keyring());
+  Result<std::shared_ptr<const Keyring>> keys = config.load_master_keys();
+  if (!keys) return keys.error();
+  if (Status checked = check_node_keys(world.files(), config.directory, **keys); !checked)
+    return checked;
+  storage.encrypted = std::make_shared<engine::EncryptedFileSystem>(world.files(), *std::move(keys),
+                                                                    world.loop(0).random());
+  storage.files = storage.encrypted.get();
+  storage.key_lane = world.make_lane("keys");
+  return {};
+}
+
 }  // namespace
+
+bool Storage::encrypts() const { return encrypted && encrypted->keyring()->active() != nullptr; }
+
+engine::Db* Storage::database(std::string_view name) const {
+  if (name == "strong") return strong_database ? strong_database() : nullptr;
+  return name == "meta" ? meta.get() : data.get();
+}
 
 Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::string& directory,
                                               std::uint64_t identity, Lane& commit,
@@ -52,7 +75,10 @@ Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::stri
 }
 
 Result<Storage> Storage::open(World& world, const NodeConfig& config) {
-  FileSystem& files = world.files();
+  Storage storage;
+  if (const Status unlocked = unlock_storage(storage, world, config); !unlocked)
+    return unlocked.error();
+  FileSystem& files = *storage.files;
   if (const Status made = files.create_directory(config.directory); !made) return made.error();
   // The directory's own name must last as long as what is acknowledged inside of it.
   // A parent that this user may not read, or that does not support fsync, is the operator's.
@@ -61,7 +87,6 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
       synced.error().code != ErrorCode::invalid_argument)
     return synced.error();
 
-  Storage storage;
   storage.commit_lane = world.make_lane("commit");
   storage.flush_lane = world.make_lane("flush");
   std::vector<Lane*> compaction;

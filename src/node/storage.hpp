@@ -10,9 +10,15 @@
 #include "runtime/world.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
+
+namespace ouro::engine {
+class EncryptedFileSystem;
+}  // namespace ouro::engine
 
 namespace ouro::node {
 
@@ -28,6 +34,19 @@ Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::stri
 /// Metadata has a database of its own, so that it never waits for data nor pins its log.
 struct Storage {
   static Result<Storage> open(World& world, const NodeConfig& config);
+
+  /// Whether new files are encrypted. Any thread.
+  bool encrypts() const;
+  /// The database in the subdirectory `name`; null if it is not open. On the control loop.
+  engine::Db* database(std::string_view name) const;
+
+  /// Every database must be opened through this: `encrypted` if there is one, else `disk`.
+  FileSystem* files = nullptr;
+  FileSystem* disk = nullptr;
+  std::shared_ptr<engine::EncryptedFileSystem> encrypted;  ///< Null without master keys.
+  /// Set by the owner of the database "strong". Returns null until that is open.
+  std::function<engine::Db*()> strong_database;
+  std::unique_ptr<Lane> key_lane;  ///< Null without master keys.
 
   // Lanes outlive the databases that work on them: declared before.
   std::unique_ptr<Lane> commit_lane, flush_lane, read_lanes, meta_lane, meta_background, scrub_lane,

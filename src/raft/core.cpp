@@ -34,8 +34,9 @@ Core::Core(CoreOptions options, Random& random, Stored stored)
       hard_(stored.hard),
       saved_(stored.hard),
       saved_first_(log_.first()),
-      saved_last_(log_.last()) {
-  hard_.commit = std::max(hard_.commit, log_.snapshot().index);
+      saved_last_(log_.last()),
+      applied_(stored.applied) {
+  hard_.commit = std::max({hard_.commit, log_.snapshot().index, applied_});
   check(hard_.commit <= log_.last());
   draw_timeout();
 }
@@ -136,10 +137,10 @@ void Core::dispatch(Packet& packet) {
 
 Result<Index> Core::propose(SharedBytes command) {
   if (role_ != Role::leader) return not_leader();
-  if (command.size() > command_size_max)
+  if (command.size() > options_.command_bytes_max)
     return Error{ErrorCode::invalid_argument,
                  "a command of " + std::to_string(command.size()) + " bytes: at most " +
-                     std::to_string(command_size_max) + " are allowed"};
+                     std::to_string(options_.command_bytes_max) + " are allowed"};
   if (transferee_ != no_node)
     return Error{ErrorCode::busy, "leadership is being handed over: try again"};
   if (pending_bytes_ > 0 && pending_bytes_ + command.size() > options_.pending_bytes_max)
@@ -187,7 +188,9 @@ std::optional<Ready> Core::take_ready() {
   const bool new_vote = hard_.group != saved_.group || hard_.term != saved_.term ||
                         hard_.vote != saved_.vote || hard_.forgot != saved_.forgot;
   ready.must_sync = new_vote || ready.snapshot || !ready.entries.empty();
-  if (!ready.hard && !ready.must_sync && ready.first == saved_first_ && ready.last == saved_last_) {
+  const bool saves_commit = ready.hard && options_.eager_commit;
+  if (!saves_commit && !ready.must_sync && ready.first == saved_first_ &&
+      ready.last == saved_last_) {
     move_to_end(packets_, held_);
     return std::nullopt;
   }
@@ -206,7 +209,7 @@ void Core::persisted() {
   log_.set_stable(saving_->last, saving_->last_term);
   move_to_end(packets_, saving_->held);
   saving_.reset();
-  if (role_ == Role::leader && advance_commit()) broadcast_append();
+  if (role_ == Role::leader && advance_commit()) announce_commit();
 }
 
 Committed Core::take_committed(std::size_t bytes_max) {
@@ -269,14 +272,14 @@ void Core::fail(std::string why) {
   role_ = Role::follower;
   leader_ = no_node;
   problem_ = "Raft stopped: " + std::move(why) +
-             ". Some node's disk has forgotten what it promised: replace that node, or recover the "
-             "metadata.";
+             ". Some node's disk has forgotten what it promised: " + options_.remedy + ".";
 }
 
 Error Core::not_leader() const {
   const std::string who = leader_ == no_node ? "no leader is known, try again later"
                                              : "ask node " + std::to_string(to_integer(leader_));
-  return Error{ErrorCode::not_leader, "this node does not lead the metadata group: " + who};
+  return Error{ErrorCode::not_leader,
+               std::string("this node does not lead ") + options_.title + ": " + who};
 }
 
 }  // namespace ouro::raft

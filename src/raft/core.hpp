@@ -37,6 +37,12 @@ struct CoreOptions {
   std::size_t append_bytes_max = std::size_t{256} << 10;
   Window window;
   std::size_t pending_bytes_max = std::size_t{16} << 20;
+  std::size_t command_bytes_max = command_size_max;
+  /// False: a new commit index gets no message and no write of its own, but goes with the next one.
+  bool eager_commit = true;
+  // For error messages; both of static storage.
+  const char* title = "the metadata group";
+  const char* remedy = "replace that node, or recover the metadata";
 };
 
 /// What a node finds on its disk. Entries without gaps, reaching at least to the snapshot.
@@ -44,6 +50,8 @@ struct Stored {
   HardState hard;
   Snapshot snapshot;
   std::vector<Entry> entries;
+  /// For a state machine that is on disk itself: its last entry, from the snapshot's to the log's.
+  Index applied = 0;
 };
 
 /// What to write, all of it at one moment. Entries replace those of the same index.
@@ -84,6 +92,9 @@ class Core {
   Status transfer(NodeId to);
   /// Leads no more: for a leader whose disk takes nothing.
   void resign();
+  /// Starts an election without waiting for the timeout. A follower asks for pre-votes, so this
+  /// cannot depose a leader. A leader ends its term and stands for the next.
+  void campaign_now();
   /// Asks for a read index; take_reads() tells, unless packets are lost.
   void read(std::uint64_t id);
   /// A packet to `node` was certainly or perhaps not delivered.
@@ -113,6 +124,8 @@ class Core {
   Index applied() const { return applied_; }
   const HardState& hard() const { return hard_; }
   const Log& log() const { return log_; }
+  /// Empty unless this node leads.
+  const std::map<NodeId, Progress>& followers() const { return progress_; }
   /// What was last to be written is so for longer than any election takes. Others should lead, and
   /// what waits for the disk is not kept: packets may be lost.
   bool disk_hangs() const;
@@ -164,6 +177,7 @@ class Core {
   // replication.cpp
   void append(EntryKind kind, SharedBytes data);
   void broadcast_append();
+  void announce_commit();
   void broadcast_heartbeat();
   void ask_voters();
   void send_heartbeat(NodeId to, const Progress& progress);

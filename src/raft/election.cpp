@@ -102,6 +102,13 @@ void Core::resign() {
   if (role_ == Role::leader) become_follower(hard_.term, no_node);
 }
 
+void Core::campaign_now() {
+  if (!problem_.empty() || hard_.forgot != 0 || !may_lead()) return;
+  const bool leads = role_ == Role::leader;
+  resign();
+  campaign(!leads, leads);
+}
+
 void Core::become_leader() {
   role_ = Role::leader;
   leader_ = options_.self;

@@ -67,6 +67,7 @@ struct Group::Impl {
   void pump();
   void apply();
   void compact();
+  void count_rollback();
   Task<void> save(Ready ready);
   Task<Committed> commit(const Ready& ready);
   Task<void> send(Packet packet);
@@ -87,6 +88,8 @@ struct Group::Impl {
   bool started = false, closing = false;
   std::string stopped_by, not_compacted;
   std::size_t bytes_since_snapshot = 0;
+  std::uint64_t last_forgot = 0;
+  unsigned rollbacks = 0;
   std::tuple<Role, Term, NodeId, Index, Index, Index> seen{};
 };
 
@@ -101,6 +104,7 @@ Status Group::Impl::open(const Initial& initial) {
     *loaded = std::move(*first);
   }
   core.emplace(core_options(parts.self, options), parts.loop.random(), std::move(**loaded));
+  count_rollback();
   apply();
   if (!stopped_by.empty()) return Error{ErrorCode::corruption, stopped_by};
   return {};
@@ -132,6 +136,7 @@ void Group::Impl::look_at_learners() {
 // After each change of the core: lets everything out that it wants.
 void Group::Impl::pump() {
   if (is_over()) return waiters.end(over());
+  count_rollback();
   apply();
   compact();
   if (auto ready = core->take_ready()) nursery.spawn(save(std::move(*ready)));
@@ -140,6 +145,13 @@ void Group::Impl::pump() {
   const auto now = std::tuple(core->role(), core->term(), core->leader(), core->commit(),
                               core->applied(), core->log().configuration_index());
   if (std::exchange(seen, now) != now) waiters.something_changed();
+}
+
+// forget_log() uses the group's id as its number: that disk has lost nothing.
+void Group::Impl::count_rollback() {
+  const HardState& hard = core->hard();
+  if (hard.forgot != 0 && hard.forgot != hard.group && hard.forgot != last_forgot) ++rollbacks;
+  last_forgot = hard.forgot;
 }
 
 void Group::Impl::apply() {
@@ -264,6 +276,7 @@ GroupStatus Group::status() const {
   GroupStatus status;
   if (!impl_->core) return status;
   status = impl_->core->status();
+  status.rollbacks = impl_->rollbacks;
   if (status.problem.empty()) status.problem = impl_->stopped_by;
   status.stopped = !status.problem.empty();
   if (status.stopped) {  // it hears nobody any more

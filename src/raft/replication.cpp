@@ -21,6 +21,10 @@ void Core::broadcast_append() {
   for (const NodeId node : nodes) feed(node, true);
 }
 
+void Core::announce_commit() {
+  for (const auto& [node, progress] : progress_) feed(node, options_.eager_commit);
+}
+
 // A learner counts for nothing, and what it misses is noticed: its connection breaks, or the
 // message fails. So those who have everything are told in turn that there is a leader, a few at a
 // time, and a leader has no more to do in a large cluster than in a small one.
@@ -112,7 +116,7 @@ void Core::on_append_answer(const Packet& answer) {
   }
   if (!progress.accepted(answer.index)) return feed(answer.from, false);
   if (advance_commit()) {
-    broadcast_append();  // those who have the entry learn that it is committed
+    announce_commit();
   } else {
     feed(answer.from, false);
   }

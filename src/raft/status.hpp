@@ -35,6 +35,8 @@ struct GroupStatus {
   std::string problem;
   bool stopped = false;
   bool forgot = false;  ///< This node has lost what it promised, and waits to be readmitted.
+  /// How often a Group found in this run that its disk was rolled back or repaired.
+  unsigned rollbacks = 0;
 };
 
 }  // namespace ouro::raft

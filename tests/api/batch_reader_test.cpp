@@ -38,6 +38,16 @@ const std::vector<std::string> documents{
     R"({"op":"put"}})",
     ""};
 
+TEST_CASE("a null value is not taken for an empty one") {
+  const auto rejected = [](const std::string& fields) {
+    return read(R"({"bucket":"b","key":"k",)" + fields + "}").find("is null") != std::string::npos;
+  };
+  CHECK(rejected(R"("value":null,"op":"put")"));
+  CHECK_FALSE(rejected(R"("op":"put","value":null,"value_base64":"AA==")"));
+  CHECK_FALSE(rejected(R"("op":"put")"));
+  CHECK_FALSE(rejected(R"("op":"get","value":null)"));
+}
+
 TEST_CASE("a plain batch is read as the parser reads it") {
   for (const std::string& document : documents) {
     CAPTURE(document);

@@ -40,4 +40,7 @@ suites += {'api': [
     'watch_routes_test.cpp',
     'request_headers_test.cpp',
     'used_buckets_test.cpp',
+    'tls_faults_test.cpp',
+    'access_test.cpp',
+    'strong_requests_test.cpp',
   ), [api, sim, json]]}

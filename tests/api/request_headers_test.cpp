@@ -27,6 +27,9 @@ std::string sample_target(const Route& route) {
   std::string target(route.path.substr(0, route.path.find('{')));
   if (route.path.ends_with("{bucket}")) target += "b";
   if (route.path.ends_with("{key}")) target += "b/k";
+  if (route.path.ends_with("{bucket}/recover")) target += "b/recover";
+  if (route.path.ends_with("{name}") || route.path.ends_with("{id}")) target += "x";
+  if (!route.selector.empty()) target.append("?").append(route.selector).append("=1");
   return target;
 }
 

@@ -51,6 +51,17 @@ TEST_CASE("a key may have any bytes") {
   CHECK(routed.name.key == std::string("\0\xff +", 4));
 }
 
+TEST_CASE("a key may be named in the query instead of the path, but not in both") {
+  const Routed routed = must_route(HttpMethod::del, "/v1/kv/~../?w=1&key=..%2Fa%2541");
+  CHECK(routed.name.bucket == "..");
+  CHECK(routed.name.key == "../a%41");
+  CHECK(routed.query == Query{{"w", "1"}});
+  CHECK(must_refuse(HttpMethod::get, "/v1/kv/b/?key=").code == "key_missing");
+  CHECK(must_refuse(HttpMethod::get, "/v1/kv/b/?key=" + std::string(4097, 'k')).status == 414);
+  for (const char* const target : {"/v1/kv/b/k?key=k", "/v1/kv/b/?key=a&key=b", "/v1/kv/b?key=a"})
+    CHECK(must_refuse(HttpMethod::get, target).code == "bad_parameter");
+}
+
 TEST_CASE("the query is no part of the key") {
   const Routed routed = must_route(HttpMethod::get, "/v1/kv/b/k?r=1&timeout=20");
   CHECK(routed.name.key == "k");

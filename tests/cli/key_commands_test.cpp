@@ -53,13 +53,14 @@ TEST_CASE("a curl line does what the command would") {
 }
 
 TEST_CASE("nodes are named in the usual ways") {
-  const auto nodes = client::parse_endpoints("http://h:1/,127.0.0.1,[::1]:9");
+  const auto nodes = client::parse_endpoints("http://h:1/,127.0.0.1,[::1]:9,https://h");
   REQUIRE(nodes.has_value());
-  REQUIRE(nodes->size() == 3);
+  REQUIRE(nodes->size() == 4);
+  CHECK((*nodes)[3].url() == "https://h:7070");
   CHECK((*nodes)[0].url() == "http://h:1");
   CHECK((*nodes)[1].port == 7070);
   CHECK((*nodes)[2].url() == "http://[::1]:9");
-  for (const char* wrong : {"", "h:0", "h:70000", "h:1x", "https://h", "h/path", "a,,b", "[::1"}) {
+  for (const char* wrong : {"", "h:0", "h:70000", "h:1x", "ftp://h", "h/path", "a,,b", "[::1"}) {
     CAPTURE(wrong);
     CHECK(!client::parse_endpoints(wrong).has_value());
   }

@@ -4,7 +4,7 @@ suites += {'cli': [
     'cluster_report_test.cpp',
     'command_line_test.cpp',
     'config_test.cpp',
-    'copies_test.cpp',
+    'interchange_test.cpp',
     'demo_load_test.cpp',
     'demo_plan_test.cpp',
     'engine_command_test.cpp',
@@ -17,4 +17,6 @@ suites += {'cli': [
     'settings_test.cpp',
     'span_export_test.cpp',
     'traces_test.cpp',
+    'tls_settings_test.cpp',
+    'secret_command_test.cpp',
   ), [cli, json]]}

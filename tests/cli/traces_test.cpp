@@ -24,9 +24,11 @@ TEST_CASE("a collector is named by its URL") {
   CHECK(whole->host == "::1");
   CHECK(whole->port == 99);
   CHECK(whole->path == "/otlp/v1/traces");
+  CHECK(!whole->tls);
+  CHECK(parse_collector("https://a")->tls);
   CHECK(parse_collector("")->host.empty());
   for (const char* const wrong :
-       {"10.0.0.1:4318", "https://a", "http://", "http://a:b", "http://a/ b"}) {
+       {"10.0.0.1:4318", "ftp://a", "http://", "http://a:b", "http://a/ b"}) {
     CAPTURE(std::string(wrong));
     CHECK(!parse_collector(wrong));
   }

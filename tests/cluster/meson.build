@@ -26,4 +26,7 @@ suites += {'cluster': [
     'what_if_test.cpp',
     'boot_numbers_test.cpp',
     'bucket_quorums_test.cpp',
+    'apply_node_keys_test.cpp',
+    'apply_access_test.cpp',
+    'apply_strong_test.cpp',
   ), [cluster, sim]]}

@@ -25,6 +25,11 @@ std::vector<CommandBody> every_command() {
   properties.siblings_max = 7;
   properties.value_max = 1 << 20;
   properties.placement = "/";
+  ChangeAccess access;
+  access.roles["r"] = Role{{Grant{"b", "t1/", {Verb::read, Verb::list}}}};
+  access.users["u"] = User{{"r"}, 100};
+  access.users["v"] = std::nullopt;
+  access.tokens["0123456789abcdef"] = AccessToken{"u", std::string(32, 'd'), 5, 9, 0};
   return {join(9, "n9", {"zone", 3}),
           Register{NodeId(4), registration(9, 300)},
           StageLeave{NodeId(5)},
@@ -48,7 +53,13 @@ std::vector<CommandBody> every_command() {
           CloseNames{{"a", "b"}},
           ForgetNames{300, {"a"}},
           TruncateBucket{"b"},
-          HoldBucket{"b", 300}};
+          HoldBucket{"b", 300},
+          SetNodeKey{NodeId(5), "ab12"},
+          access,
+          CreateStrong{"b", CreateStep::activate, 300, {}},
+          ReportShard{"b", 3, 7, 300, true},
+          RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
+          RaiseEra{900, "b"}};
 }
 
 State busy_state() {
@@ -205,7 +216,11 @@ TEST_CASE("no bytes behind a good checksum bring the decoder down") {
 }
 
 TEST_CASE("a command that older nodes could not read waits for the cluster's feature level") {
-  for (const CommandBody& body : every_command()) CHECK(check_level(command(body), 1).has_value());
+  constexpr std::size_t level_1_kinds = 24;
+  for (const CommandBody& body : every_command()) {
+    CHECK(check_level(command(body), 1).has_value() == (body.index() < level_1_kinds));
+    CHECK(check_level(command(body), 2).has_value());
+  }
   const Status refused = check_level(command(SealBoots{}), 0);
   REQUIRE(refused.has_error());
   CHECK(refused.error().code == ErrorCode::unsupported);

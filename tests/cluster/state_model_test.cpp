@@ -31,6 +31,7 @@ class Commands {
       case 1:
         return Join{new_registration(), "n" + std::to_string(random_.below(14)), any_seat()};
       case 2:
+        if (random_.one_in(4)) return SetNodeKey{node, "key" + std::to_string(random_.below(8))};
         return any_register(state, node);
       case 3:
         return StageLeave{node};
@@ -235,7 +236,8 @@ TEST_CASE("no order of commands makes a state that contradicts itself") {
        {"join",         "register",    "stage_leave",       "stage_replace", "stage_weight",
         "stage_zone",   "unstage",     "commit_plan",       "start_arcs",    "covered",
         "finish_arcs",  "abort",       "forget_lost",       "set_bucket",    "drop_bucket",
-        "set_defaults", "double_arcs", "set_feature_level", "seal_boots",    "close_boots"}) {
+        "set_defaults", "double_arcs", "set_feature_level", "seal_boots",    "close_boots",
+        "set_node_key"}) {
     CAPTURE(kind);
     CHECK(tally.carried_out[kind] > 0);
     if (std::string(kind) != "double_arcs") CHECK(tally.refused[kind] > 0);

@@ -41,6 +41,18 @@ def copy_golden(add_cleanup):
     return root
 
 
+def golden_servers(add_cleanup):
+    """The stopped nodes of a private copy, on free ports."""
+    nodes = servers.new_servers(copy_golden(add_cleanup), NAMES)
+    shift = nodes[0].port - EXPECTED["first_port"]
+    for node in nodes:
+        add_cleanup(node.kill)
+        config = node.config.read_text().replace("127.0.0.1", node.host)
+        node.config.write_text(
+            re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config))
+    return nodes
+
+
 def follow_watch(node, count):
     """The last event of each key after the golden cursor, once there are `count` keys."""
     events, cursor = {}, EXPECTED["watch_cursor"]
@@ -82,18 +94,37 @@ class Files(unittest.TestCase):
                           if setting["origin"] == "file"}, EXPECTED["joiner_settings"])
 
 
+class Encryption(unittest.TestCase):
+    def test_a_restart_and_a_rewrite_encrypt_everything(self):
+        nodes = golden_servers(self.addCleanup)
+        root = nodes[0].root
+
+        def files_with_a_plain_value():
+            return [path for path in root.glob("n?/*/*") if path.is_file() and b"only in a hint" in path.read_bytes()]
+
+        self.assertTrue(files_with_a_plain_value())
+        for node in nodes:
+            self.assertEqual(servers.run(CURRENT, "encryption", "keygen", root / f"{node.name}.key").returncode, 0)
+            node.launch(CURRENT, OURO_ENCRYPTION_KEY_FILE=f"{node.name}.key")
+        for node in nodes:
+            node.wait_until_ready()
+        servers.wait_until_connected(nodes)
+        for node in nodes:
+            rewritten = node.command("encryption", "rewrite", node.name)
+            self.assertEqual(rewritten.returncode, 0, rewritten)
+        for key, values in expected_keys("plain").items():
+            self.assertEqual(read_values(nodes[0], "plain", key, "?r=3"), values)
+        for node in nodes:
+            node.stop()
+        self.assertEqual(files_with_a_plain_value(), [])
+
+
 class Cluster(unittest.TestCase):
     """Each test writes only to buckets that no other test reads."""
 
     @classmethod
     def setUpClass(cls):
-        cls.nodes = servers.new_servers(copy_golden(cls.addClassCleanup), NAMES)
-        shift = cls.nodes[0].port - EXPECTED["first_port"]
-        for node in cls.nodes:
-            cls.addClassCleanup(node.kill)
-            config = node.config.read_text().replace("127.0.0.1", node.host)
-            node.config.write_text(
-                re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config))
+        cls.nodes = golden_servers(cls.addClassCleanup)
         # While n3 is down its hints stay pending, and the cluster cannot close earlier boots, after
         # which a watch cursor of this age is rightly too old.
         servers.start(cls.nodes[:2], CURRENT)

@@ -48,7 +48,7 @@ function problems(place, value) {
 
 const patterns = Object.keys(contract.paths).map((path) => ({
   path,
-  pattern: new RegExp("^" + path.replace("{key}", "(?:.+)").replace("{bucket}", "[^/]+") + "$", "s"),
+  pattern: new RegExp("^" + path.replace("{key}", "(?:.+)").replace(/\{\w+\}/g, "[^/]+") + "$", "s"),
 }));
 // The most specific first: a key may look like anything.
 patterns.sort((a, b) => b.path.split("{")[0].length - a.path.split("{")[0].length || b.path.length - a.path.length);
@@ -73,7 +73,8 @@ function headerProblems(place, headers, record) {
 
 const tried = new Map();
 function judge(record) {
-  const path = record.target.split("?")[0];
+  // A key in the query stands for the same key in the path.
+  const path = record.target.split("?")[0] + (/^[^?]*\/\?(.*&)?key=/.test(record.target) ? "key" : "");
   const found = patterns.find(({ pattern }) => pattern.test(path))?.path;
   const operation = found && contract.paths[found][record.method.toLowerCase() === "head" && !contract.paths[found].head
     ? "get" : record.method.toLowerCase()];

@@ -76,8 +76,7 @@ void flip_each(const sim::FileSystem& files, const std::string& directory, const
   REQUIRE(kinds > 1);
 }
 
-TEST_CASE("a flipped byte anywhere in a killed database never changes an answer",
-          "[engine][flips]") {
+void flip_killed_database() {
   Offline offline;
   State expected{{offline.data, offline.extra}};
   {
@@ -93,6 +92,17 @@ TEST_CASE("a flipped byte anywhere in a killed database never changes an answer"
   flip_each(offline.files, "db", [&](const std::string& path, std::uint64_t at, std::uint8_t mask) {
     check_flip(offline.files, expected, path, at, mask);
   });
+}
+
+TEST_CASE("a flipped byte anywhere in a killed database never changes an answer",
+          "[engine][flips]") {
+  flip_killed_database();
+}
+
+TEST_CASE("a flipped byte anywhere in an encrypted database is corruption, never a key error",
+          "[engine][flips][encryption]") {
+  const EncryptedTestDbs encrypted;
+  flip_killed_database();
 }
 
 TEST_CASE("a flipped byte anywhere in a closed database never changes an answer",

@@ -126,6 +126,12 @@ TEST_CASE("a crash at any operation loses nothing acknowledged and invents nothi
   sweep({}, torture::seed(1), 0, torture::step());
 }
 
+TEST_CASE("a crash at any operation of an encrypted database loses nothing acknowledged",
+          "[engine][crash][encryption]") {
+  const EncryptedTestDbs encrypted;
+  sweep({}, torture::seed(1), 0, torture::step(3));
+}
+
 TEST_CASE("other histories survive crashes too", "[engine][crash]") {
   for (std::uint64_t number = 2; number < torture::pick(8, 4); ++number)
     sweep({}, torture::seed(number), number % torture::step(13), torture::step(13));

@@ -5,6 +5,7 @@
 #include "engine/db.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
+#include "tests/engine/test_keys.hpp"
 #include "tests/support/catch.hpp"
 
 #include <map>
@@ -44,7 +45,10 @@ class TestDb {
  public:
   explicit TestDb(FileSystem& files, Options options = small_options(),
                   std::size_t compaction_lanes = 1)
-      : files_(files), options_(std::move(options)), compaction_lanes_(compaction_lanes) {}
+      : encrypted_(EncryptedTestDbs::wrap(files)),
+        files_(encrypted_ ? *encrypted_ : files),
+        options_(std::move(options)),
+        compaction_lanes_(compaction_lanes) {}
   ~TestDb() { close(); }
 
   Status open() {
@@ -98,6 +102,7 @@ class TestDb {
   sim::QueueLane lane;
 
  private:
+  std::unique_ptr<FileSystem> encrypted_;
   FileSystem& files_;
   Options options_;
   std::size_t compaction_lanes_;

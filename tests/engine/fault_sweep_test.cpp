@@ -67,5 +67,12 @@ TEST_CASE("a full disk at any operation loses nothing acknowledged", "[engine][f
     sweep(torture::seed(number), ErrorCode::no_space);
 }
 
+TEST_CASE("an error at any operation of an encrypted database loses nothing acknowledged",
+          "[engine][fault][encryption]") {
+  const EncryptedTestDbs encrypted;
+  sweep(torture::seed(1), ErrorCode::no_space);
+  if (torture::is_long()) sweep(torture::seed(2), ErrorCode::io);
+}
+
 }  // namespace
 }  // namespace ouro::engine::fault_sweep_test

@@ -6,6 +6,7 @@
 #include "base/hash.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
+#include "engine/encryption/encryption_header.hpp"
 #include "engine/offline/inspect.hpp"
 #include "engine/table/table_format.hpp"
 #include "engine/wal/wal_format.hpp"
@@ -42,6 +43,10 @@ Options golden_options() {
 fs::path directory_of_this_version() {
   return fs::path(GOLDEN_DIRECTORY) / ("engine-log" + std::to_string(log_format_version) +
                                        "-table" + std::to_string(table_format_version));
+}
+
+fs::path directory_of_encrypted() {
+  return fs::path(GOLDEN_DIRECTORY) / ("encrypted-" + std::to_string(key_block_version));
 }
 
 // Keys of the token table: 8 bytes that are spread evenly, then a name.
@@ -82,7 +87,7 @@ void print(std::string& text, const std::string& table, const std::string& key,
 }
 
 // In the form of `ouro engine dump`.
-std::string content_when_open(sim::FileSystem& files) {
+std::string content_when_open(FileSystem& files) {
   TestDb db(files, golden_options());
   const Status opened = db.open();
   INFO((opened ? std::string() : to_string(opened.error())));
@@ -95,7 +100,7 @@ std::string content_when_open(sim::FileSystem& files) {
   return text;
 }
 
-std::string content_when_inspected(sim::FileSystem& files) {
+std::string content_when_inspected(FileSystem& files) {
   const auto inspector = Inspector::open(files, "db");
   INFO((inspector ? std::string() : to_string(inspector.error())));
   REQUIRE(inspector);
@@ -136,7 +141,7 @@ void load(const fs::path& directory, sim::FileSystem& files) {
   REQUIRE(files.sync_directory("db"));
 }
 
-void check_reads(sim::FileSystem& files, const std::string& expected) {
+void check_reads(FileSystem& files, const std::string& expected) {
   CHECK(content_when_inspected(files) == expected);
   CHECK(content_when_open(files) == expected);
   CHECK(content_when_open(files) == expected);  // what the first open made of it
@@ -154,6 +159,16 @@ TEST_CASE("golden databases of every version are read back exactly", "[engine][g
       check_reads(files, read(version.path() / (variant + ".txt")));
     }
   }
+}
+
+TEST_CASE("the encrypted golden database is read back exactly", "[engine][golden][encryption]") {
+  if (!fs::exists(GOLDEN_DIRECTORY)) return;
+  sim::FileSystem disk;
+  load(directory_of_encrypted() / "unflushed", disk);
+  CHECK(code_of(Inspector::open(disk, "db")) == ErrorCode::unsupported);
+  SeededRandom random(1);
+  EncryptedFileSystem files(disk, test_keyring("a"), random);
+  check_reads(files, read(directory_of_encrypted() / "unflushed.txt"));
 }
 
 TEST_CASE("what would become golden files has every kind of file and reads back",
@@ -201,6 +216,20 @@ TEST_CASE("write the golden files of this version", "[.golden-write]") {
     }
     write(directory / (variant + ".txt"), content_when_inspected(files));
   }
+}
+
+TEST_CASE("write the encrypted golden files of this version", "[.golden-write-encrypted]") {
+  if (std::getenv("OURO_WRITE_GOLDEN") == nullptr) return;
+  const fs::path directory = directory_of_encrypted();
+  REQUIRE_FALSE(fs::exists(directory));
+  sim::FileSystem disk;
+  const EncryptedTestDbs encrypted;
+  make(disk, "unflushed");
+  fs::create_directories(directory / "unflushed");
+  const auto names = disk.list("db");
+  for (const std::string& name : *names)
+    if (name != "LOCK") write(directory / "unflushed" / name, disk.bytes("db/" + name));
+  write(directory / "unflushed.txt", content_when_inspected(*EncryptedTestDbs::wrap(disk)));
 }
 
 }  // namespace

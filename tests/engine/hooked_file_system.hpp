@@ -22,9 +22,15 @@ class HookedFileSystem final : public FileSystem {
     hook_ = std::move(hook);
   }
 
+  /// Every file that is created from now on is replaced by what `wrap` makes of it.
+  using Wrap = std::function<std::unique_ptr<WritableFile>(std::unique_ptr<WritableFile>)>;
+  void wrap_created(Wrap wrap) { wrap_ = std::move(wrap); }
+
   Result<std::unique_ptr<WritableFile>> create(const std::string& path) override {
     if (hook_ && path.find(part_) != std::string::npos) std::exchange(hook_, nullptr)();
-    return files_.create(path);
+    auto file = files_.create(path);
+    if (file && wrap_) return wrap_(std::move(*file));
+    return file;
   }
   Result<std::unique_ptr<RandomFile>> open(const std::string& path) override {
     return files_.open(path);
@@ -62,6 +68,7 @@ class HookedFileSystem final : public FileSystem {
   FileSystem& files_;
   std::string part_;
   std::function<void()> hook_;
+  Wrap wrap_;
 };
 
 }  // namespace ouro::engine

@@ -9,6 +9,7 @@
 #include "engine/wal/wal_reader.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
+#include "tests/engine/test_keys.hpp"
 #include "tests/fuzz/engine_log.hpp"
 
 #include <string_view>
@@ -94,6 +95,22 @@ void add_tables(Corpus& corpus) {
   }
 }
 
+void add_encrypted(Corpus& corpus) {
+  sim::FileSystem disk;
+  SeededRandom random(1);
+  EncryptedFileSystem files(disk, test_keyring("a"), random, 64);
+  ouro::check(files.create_directory("db").has_value());
+  for (const std::string& path : {table_path("db", 1), log_path("db", 1)}) {
+    auto file = files.create(path);
+    for (const std::size_t size : {80, 1, 200, 30})
+      ouro::check((*file)->append(std::string(size, 'p')).has_value());
+    ouro::check((*file)->sync().has_value());
+    corpus["engine_encryption"].push_back(disk.bytes(path));
+  }
+  corpus["engine_encryption"].push_back("plain\n" + generate_key_file(random) +
+                                        std::string(43, 'A') + "=\n");
+}
+
 }  // namespace
 
 Corpus engine_corpus() {
@@ -110,6 +127,7 @@ Corpus engine_corpus() {
       if (parsed->kind == FileKind::current) corpus["engine_manifest"].push_back(files.bytes(path));
     }
   add_tables(corpus);
+  add_encrypted(corpus);
   return corpus;
 }
 

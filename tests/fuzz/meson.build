@@ -1,16 +1,22 @@
 # One libFuzzer target per input that strangers write, or a failing disk.
 fuzz_targets = {
+  'access': [api],
   'engine_block': [engine],
+  'engine_encryption': [engine, sim],
   'engine_log': [engine, sim],
   'engine_manifest': [engine, sim],
   'engine_table': [engine, sim],
   'frame': [net],
   'http_codec': [net],
+  'import': [import_formats, json],
   'liveness': [cluster],
+  'strong_messages': [strong],
+  'tls': [net],
+  'strong_request': [api],
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [engine, sim, net, cluster]
+fuzz_uses = [api, engine, sim, net, import_formats, cluster, strong]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))

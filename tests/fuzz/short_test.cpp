@@ -5,7 +5,10 @@
 // The targets check by themselves, and end the process if something is wrong; the sanitizers see
 // what they cannot.
 #include "base/random.hpp"
+#include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
+#include "net/tls/certificate_authority.hpp"
+#include "strong/model/encoding.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -16,13 +19,19 @@
 
 // Each is the LLVMFuzzerTestOneInput of its file, renamed by the build.
 extern "C" {
+int fuzz_access(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_block(const std::uint8_t* data, std::size_t size);
+int fuzz_engine_encryption(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_manifest(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_table(const std::uint8_t* data, std::size_t size);
 int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
+int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
+int fuzz_tls(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_messages(const std::uint8_t* data, std::size_t size);
+int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
 }
 
 namespace ouro::short_test {
@@ -79,9 +88,62 @@ void play(Target target, const std::vector<std::string>& inputs, int copies) {
 TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   const auto corpus = engine::fuzz::engine_corpus();
   play(fuzz_engine_block, corpus.at("engine_block"), 3'000);
+  play(fuzz_engine_encryption, corpus.at("engine_encryption"), 2'000);
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);
+}
+
+TEST_CASE("damaged import files are rejected or read, however they are cut into pieces") {
+  using namespace std::string_literals;
+  const std::string line =
+      R"({"bucket":"b","key":"k\u00e9","value":{"a":[1.5,"\""]},"meta":{"by":"Ana"},)"
+      R"("expires":"2030-01-02T03:04:05.6+01:00","siblings":[{"value_base64":"AA==","ttl":0}]})";
+  // "key,value\na,1\n" in a stored block.
+  const std::string gzip =
+      "\x1f\x8b\x08\0\0\0\0\0\0\x03\x01\x0e\0\xf1\xffkey,value\na,1\n\x7d\x6f\x70\x3b\x0e\0\0\0"s;
+  play(fuzz_import,
+       {"\x01" + line + "\r\n" + line, "\x10[" + line + ",\n" + line + "]", "\x08" + gzip,
+        "\x08"s + R"([{"key":"a","flags":1,"value":"MQ=="}])",
+        "\x08"s + R"({"header":{"cluster_id":1},"kvs":[{"key":"YQ==","value":"MQ=="}],"count":1})",
+        "\x08Title\r\nKey;Value;TTL;meta.by\r\na;\"1\"\"\n\";60;Ana\r\n", "\x02id\tname\n1\tAnn\n",
+        "\x06"s + R"({"id":1,"name":"Ann"})", "\0\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0"s},
+       3'000);
+}
+
+TEST_CASE("damaged TLS records, certificate files and name patterns harm nothing") {
+  // A TLS 1.2 ClientHello with one cipher suite and no extensions.
+  const std::string hello = std::string("\x16\3\1\0\x2d\1\0\0\x29\3\3", 11) + std::string(32, 'r') +
+                            std::string("\0\0\2\xc0\x2b\1\0", 7);
+  play(fuzz_tls, {"\5" + hello, "\1" + hello}, 300);
+  play(fuzz_tls, {"\2" + net::create_authority(std::chrono::days(1)).certificate}, 100);
+  play(fuzz_tls, {"\3db-*.ouro.svc db-1.ouro.svc", "\4ouro://node/* ouro://node/n1"}, 3'000);
+}
+
+TEST_CASE("damaged requests to strong buckets are rejected or stay within the limits") {
+  const std::string txn =
+      R"({"fence":{"lock":"job","token":"0000100000000002"},"compare":[{"key":"a","op":">=",)"
+      R"("number":5}],"then":[{"op":"add","key":"a","by":-5},{"op":"put","key_base64":"Yg==",)"
+      R"("value":"x","ttl":9,"meta":{"by":"y"}}],"else":[{"op":"get","key":"a"}]})";
+  play(fuzz_strong_request,
+       {txn, R"({"ttl":10})", R"({"lease":"0000100000000001","wait":5})",
+        "lock=job;token=0000100000000002", R"(W/"0000100000000001", *)"},
+       3'000);
+}
+
+TEST_CASE("damaged tokens, roles and users are refused, or fit the metadata log") {
+  const std::string grants =
+      R"("grants":[{"bucket":"b","prefix":"t1/","verbs":["read","list"]},{"verbs":["metrics"]}])";
+  cluster::ChangeAccess change;
+  change.users["u"] = cluster::User{{"admin"}, 5};
+  change.tokens["0123456789abcdef"] = cluster::AccessToken{"u", std::string(32, 'd'), 1, 2, 0};
+  play(fuzz_access,
+       {"ouro_0123456789abcdef_" + std::string(64, 'e') + "_17", "{" + grants + "}",
+        R"({"roles":["monitor"],"rate_limit":10})", R"({"user":"u","ttl":3600})",
+        R"({"roles":[{"name":"r",)" + grants + R"(}],"users":[{"name":"u","roles":["r"]}]})",
+        "{\"grants\":" + std::string(2000, '[') + std::string(2000, ']') + "}",
+        cluster::encode_command({change, {}})},
+       2'000);
 }
 
 TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
@@ -97,6 +159,22 @@ TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
   ping.target = NodeId(1);
   for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
   play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
+}
+
+TEST_CASE("damaged messages and rows of strong buckets are refused or read") {
+  using Kind = strong::Operation::Kind;
+  const strong::Txn txn{.compare = {{"a"}},
+                        .then = {{Kind::put, "a/b"}, {Kind::add, "c"}},
+                        .otherwise = {{Kind::append, "d"}, {Kind::get, "d"}},
+                        .idempotency_key = "once"};
+  const strong::Part part{1, 2, {{"key"}}, "receipt"};
+  const strong::TxnResult result{true, {true}, {{Kind::get, true}}};
+  play(fuzz_strong_messages,
+       {std::string(strong::encode_shard_request(strong::TxnCall{txn}).view()),
+        std::string(strong::encode_shard_request(strong::ResolveCall{{}, part}).view()),
+        std::string(strong::encode_shard_response(result).view()),
+        strong::to_bytes(strong::DecisionRow{{}, {part}})},
+       3'000);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@ import select
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -55,20 +56,48 @@ class Record:
             file.write(line + "\n")  # in one write: tests have threads
 
 
+def tls_context(ca_file):
+    """Trusts only `ca_file`, and verifies as strictly as Python 3.13."""
+    context = ssl.create_default_context(cafile=ca_file)
+    context.verify_flags |= ssl.VERIFY_X509_STRICT
+    context.ca_file = ca_file
+    return context
+
+
 class Node:
     """One member, asked over HTTP. A connection is kept and made again when it broke."""
 
-    def __init__(self, name, host, port):
+    def __init__(self, name, host, port, tls=None, token=None):
         self.name, self.host, self.port = name, host, port
+        self.tls, self.token = tls, token
         self.connection = None
 
+    def connect(self):
+        """A new http.client connection, over TLS if the node uses it."""
+        if self.tls:
+            return http.client.HTTPSConnection(self.host, self.port, timeout=REQUEST_SECONDS, context=self.tls)
+        return http.client.HTTPConnection(self.host, self.port, timeout=REQUEST_SECONDS)
+
+    def headers(self, more=None):
+        """The given header fields, and the node's token unless they have one."""
+        return {**({"Authorization": f"Bearer {self.token}"} if self.token else {}), **(more or {})}
+
+    def with_token(self, token):
+        """The same node for another user; None: without credentials."""
+        return Node(self.name, self.host, self.port, self.tls, token)
+
+    def with_certificate(self, cert_file, key_file):
+        """The same node, with a client certificate instead of a token."""
+        context = tls_context(self.tls.ca_file)
+        context.load_cert_chain(cert_file, key_file)
+        return Node(self.name, self.host, self.port, context)
+
     def ask(self, method, path, body=None, headers=None):
-        headers = dict(headers or {})
+        headers = self.headers(headers)
         for last_try in (False, True):
             fresh = self.connection is None
             if fresh:
-                self.connection = http.client.HTTPConnection(
-                    self.host, self.port, timeout=REQUEST_SECONDS)
+                self.connection = self.connect()
             try:
                 self.connection.request(method, path, body=body, headers=headers)
                 answer = Answer(self.connection.getresponse())
@@ -102,9 +131,9 @@ class Node:
 
     def listen(self, path, until, headers=None):
         """The beginning of a stream, up to the first piece that has `until`."""
-        wire = http.client.HTTPConnection(self.host, self.port, timeout=REQUEST_SECONDS)
+        wire = self.connect()
         try:
-            wire.request("GET", path, headers=headers or {})
+            wire.request("GET", path, headers=self.headers(headers))
             response = wire.getresponse()
             answer = Answer.__new__(Answer)
             answer.status, answer.body = response.status, b""
@@ -118,7 +147,8 @@ class Node:
 
     def raw(self, data):
         """Sends bytes on a connection of its own; all that came back until the node closed it."""
-        with socket.create_connection((self.host, self.port), timeout=REQUEST_SECONDS) as wire:
+        tcp = socket.create_connection((self.host, self.port), timeout=REQUEST_SECONDS)
+        with self.tls.wrap_socket(tcp, server_hostname=self.host) if self.tls else tcp as wire:
             wire.sendall(data)
             received = b""
             while part := wire.recv(65536):
@@ -127,7 +157,7 @@ class Node:
 
     def clone(self):
         """The same node on another connection, for another thread."""
-        return Node(self.name, self.host, self.port)
+        return self.with_token(self.token)
 
 
 def free_ports(count):
@@ -184,9 +214,13 @@ class Process:
                           "--http-port", str(port), "--peer-port", str(port + 1), "--loops", "1"]
         self.process = None
 
-    def start(self, *more):
+    def launch(self, *more):
+        """Starts it without waiting."""
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([OURO, *self.arguments, *more], stdout=log, stderr=log)
+
+    def start(self, *more):
+        self.launch(*more)
         try:
             wait_until(self.is_ready, START_SECONDS, f"{self.name} serves")
         except AssertionError as error:
@@ -227,9 +261,13 @@ def commit_staged(node):
 
 
 class Cluster:
-    """A demo that runs in `directory`, which is kept when it is started again."""
+    """A demo that runs in `directory`, which is kept when it is started again.
 
-    def __init__(self, directory, nodes=3, environment=None):
+    The nodes of a `secure` one are asked over TLS with the admin token."""
+
+    def __init__(self, directory, nodes=3, environment=None, secure=False):
+        self.secure, self.ca_file, self.admin_token_file = secure, None, None
+        self.security_dir = pathlib.Path(directory) / "security"
         self.directory, self.size = pathlib.Path(directory), nodes
         self.environment = {**os.environ, **(environment or {})}
         http_port = free_ports(2 * nodes)
@@ -241,15 +279,28 @@ class Cluster:
         errors = open(self.directory.parent / "demo.err", "ab")
         self.process = subprocess.Popen(
             [OURO, "demo", "--nodes", str(self.size), "--dir", str(self.directory), "--json",
-             *self.ports], stdout=subprocess.PIPE, stderr=errors, env=self.environment)
+             *self.ports, *(["--secure"] if self.secure else [])],
+            stdout=subprocess.PIPE, stderr=errors, env=self.environment)
         errors.close()
-        self.nodes = [Node(line["name"], "127.0.0.1", int(line["http"].rsplit(":", 1)[1]))
-                      for line in self._lines_until_ready()]
+        *members, ready = self._lines_until_ready()
+        tls = token = None
+        if self.secure:
+            self.ca_file, self.admin_token_file = ready["ca_file"], ready["admin_token_file"]
+            tls, token = tls_context(self.ca_file), pathlib.Path(self.admin_token_file).read_text().strip()
+        self.nodes = [Node(line["name"], "127.0.0.1", int(line["http"].rsplit(":", 1)[1]), tls, token)
+                      for line in members]
         return self
+
+    def cli_flags(self):
+        """What the ouro command needs to reach the first node, as the admin if the cluster is secure."""
+        address = f"{self.nodes[0].host}:{self.nodes[0].port}"
+        if not self.secure:
+            return ["--node", address]
+        return ["--node", f"https://{address}", "--ca-file", self.ca_file, "--token-file", self.admin_token_file]
 
     def _lines_until_ready(self):
         end, text = time.monotonic() + START_SECONDS, b""
-        while b'{"ready":true}\n' not in text:
+        while b'{"ready":true' not in text or not text.endswith(b"\n"):
             readable, _, _ = select.select([self.process.stdout], [], [],
                                            max(0, end - time.monotonic()))
             part = os.read(self.process.stdout.fileno(), 65536) if readable else b""
@@ -257,7 +308,7 @@ class Cluster:
                 self.stop()
                 raise AssertionError(f"the demo did not start: {text!r}\n{self.logs()}")
             text += part
-        return [json.loads(line) for line in text.splitlines() if b'"name"' in line]
+        return [json.loads(line) for line in text.splitlines() if b'"name"' in line or b'"ready"' in line]
 
     def logs(self):
         parts = [self.directory.parent / "demo.err", *sorted(self.directory.glob("n*/log"))]
@@ -322,13 +373,14 @@ class ClusterTest(unittest.TestCase):
     """Each class has a cluster of its own."""
 
     size = 3
+    secure = False
     environment = {}  # of the nodes, besides this process's own
 
     @classmethod
     def setUpClass(cls):
         cls.temporary = tempfile.mkdtemp(prefix="ouro-test-")
         cls.addClassCleanup(shutil.rmtree, cls.temporary, ignore_errors=True)
-        cls.cluster = Cluster(pathlib.Path(cls.temporary) / "demo", cls.size, cls.environment)
+        cls.cluster = Cluster(pathlib.Path(cls.temporary) / "demo", cls.size, cls.environment, cls.secure)
         cls.addClassCleanup(cls.cluster.stop)
         cls.cluster.start()
 

@@ -30,6 +30,9 @@ class Contract(ClusterTest):
         for path, method, operation in self.operations():
             with self.subTest(method=method, path=path):
                 target = path.replace("{bucket}", "b").replace("{key}", "k") + "?nonsense=1"
+                for parameter in operation.get("parameters", []):
+                    if parameter.get("required") and parameter["in"] == "query":
+                        target += f"&{parameter['name']}=1"
                 answer = self.alone(self.node).ask(method, target)
                 if path.startswith("/ui"):  # its page has parameters of its own
                     continue

@@ -1,10 +1,20 @@
 # The steps of a user on real processes; each file starts clusters of its own on free ports.
-foreach name : ['backup', 'buckets', 'command', 'config', 'contract', 'crash', 'engine', 'founding', 'hostile', 'many', 'metrics', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
-    'storage', 'store', 'told', 'topology', 'trace', 'watch']
+foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'http_client', 'interchange', 'many', 'metrics', 'online_backup', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
+    'storage', 'store', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'watch']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],
     depends: ouro, suite: 'integration', timeout: 600)
+endforeach
+
+# Strong buckets.
+process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
+  dependencies: [campaign, net], override_options: ['optimization=0'])
+foreach name : ['consistency', 'lock', 'strong_api']
+  test(name + '_test', find_program('python3'),
+    args: ['-B', files(name + '_test.py')],
+    env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_CAMPAIGN=' + process_campaign.full_path()],
+    depends: [ouro, process_campaign], suite: 'integration', timeout: 600)
 endforeach
 
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.

@@ -25,7 +25,9 @@ def metrics_table():
     return module
 
 
-class Metrics(ClusterTest):
+class Reference(ClusterTest):
+    secure = True  # only such a node has every metric
+
     def test_the_documentation_has_exactly_the_metrics_that_a_node_has(self):
         def metrics():
             return self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
@@ -37,8 +39,10 @@ class Metrics(ClusterTest):
         written = {line.split("`")[1] for line in document.splitlines() if line.startswith("| `ouro_")
                    or line.startswith("| `process_")}
         self.assertEqual(names, written,
-                         "mend it: curl -s localhost:7070/metrics | scripts/metrics_table --write")
+                         "pipe /metrics of `ouro demo --secure` into scripts/metrics_table --write")
 
+
+class Metrics(ClusterTest):
     @unittest.skipUnless(shutil.which("promtool"), "needs Debian's package prometheus")
     def test_promtool_finds_nothing_wrong(self):
         for node in self.cluster.nodes:

@@ -121,6 +121,9 @@ class Readme(unittest.TestCase):
         guides = sorted(set(USING.glob("*.md")) - {TUTORIAL})
         self.assertGreater(sum(self.run_examples(page) for page in guides), 15)
 
+    def test_the_recipes_do_what_they_show(self):
+        self.assertGreater(self.run_examples(ROOT / "docs" / "consistency.md"), 4)
+
     def test_the_reference_has_every_bucket_property_with_its_default(self):
         rows = re.findall(r"^\| `(\w+)` \| `([^`]+)` \|", (USING / "buckets.md").read_text(), re.M)
         defaults = self.cluster.nodes[0].ask("GET", "/v1/buckets").json()["defaults"]

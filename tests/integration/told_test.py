@@ -61,6 +61,8 @@ class Told(unittest.TestCase):
 
     def problem(self, words):
         path = []
+        if "--" in words:  # what follows is another program's
+            del words[words.index("--"):]
         while words and words[0] in self.command(*path).below:
             path.append(words.pop(0))
         command = self.command(*path)
@@ -69,7 +71,7 @@ class Told(unittest.TestCase):
         given, arguments = set(), 0
         while words:
             word = words.pop(0)
-            if not word.startswith("-") or word == "-":
+            if not word.startswith("-") or word == "-" or word[1:].isdigit():
                 arguments += 1
                 continue
             name, _, value = word.partition("=")

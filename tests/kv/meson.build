@@ -76,4 +76,5 @@ suites += {'kv': [
     'home_traces_test.cpp',
     'clock_survey_test.cpp',
     'write_quorum_test.cpp',
+    'scan/resume_position_test.cpp',
   ), [kv, sim]]}

@@ -44,6 +44,7 @@ Run simulate(std::uint64_t seed) {
   options.nodes = static_cast<unsigned>(1 + shape.below(4));
   options.n = static_cast<unsigned>(2 + shape.below(2));
   options.loops = 1 + shape.below(3);
+  options.random_encryption = true;
   sim::NemesisOptions trouble;
   trouble.max_down = 1;
 

@@ -36,6 +36,7 @@ Run simulate(std::uint64_t seed) {
   constexpr unsigned sizes[] = {1, 2, 3, 3, 3, 5};
   options.nodes = sizes[shape.below(std::size(sizes))];
   options.loops = 1 + shape.below(4);
+  options.random_encryption = true;
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
 

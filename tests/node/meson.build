@@ -3,6 +3,7 @@ sim_cluster = declare_dependency(
   link_with: static_library('sim_cluster', 'sim_cluster.cpp', 'workload.cpp',
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
+    'sim_encryption.cpp',
     dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
   dependencies: [node, sim])
 
@@ -39,4 +40,10 @@ suites += {'node': [
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
-  ), [sim_cluster, json]]}
+    'access_sim_test.cpp',
+    'backup_read_test.cpp',
+    'encryption_test.cpp',
+    'consistency_scenarios_test.cpp',
+    'consistency_sim_test.cpp',
+    'sim_transport.cpp',
+  ), [sim_cluster, campaign, json]]}

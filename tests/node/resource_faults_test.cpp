@@ -113,8 +113,9 @@ void close_boot_of_lost_writes(SimCluster& cluster, Workload& workload, NodeId c
 double run_with_faults(std::uint64_t seed) {
   SeededRandom shape(seed);
   constexpr unsigned sizes[] = {1, 3, 3, 3, 5};
-  SimCluster cluster(seed,
-                     {.nodes = sizes[shape.below(std::size(sizes))], .loops = 1 + shape.below(3)});
+  SimCluster cluster(seed, {.nodes = sizes[shape.below(std::size(sizes))],
+                            .loops = 1 + shape.below(3),
+                            .random_encryption = true});
   REQUIRE(cluster.wait(30s, [&] { return cluster.serving() == cluster.nodes(); }));
   Workload workload(cluster, shape.next());
   ResourceFaults faults(cluster, shape.next());

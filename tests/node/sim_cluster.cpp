@@ -5,6 +5,7 @@
 #include "node/storage.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
+#include "tests/node/sim_encryption.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -46,6 +47,7 @@ SimCluster::SimCluster(std::uint64_t seed, SimClusterOptions options)
       network_(scheduler_, seed + 1),
       clock_(scheduler_, sim::outside) {
   spdlog::set_level(spdlog::level::off);  // nodes in trouble say so, and here they all are
+  options_.random_encryption = options.random_encryption && seed_encrypts(seed);
   settings_.cluster = 7;
   settings_.hash_seed = seed;
   settings_.arcs = options.arcs;
@@ -113,7 +115,8 @@ void SimCluster::copy_disk(NodeId from, NodeId to) {
   sim::FileSystem& target = machine(to).disk();
   const std::string directory = "/data" + std::to_string(hosts_.at(from).wiped);
   const std::string copy = "/data" + std::to_string(hosts_.at(to).wiped);
-  for (const char* part : {"", "/meta", "/data"}) {
+  for (const char* part : {"", "/meta", "/data", "/strong"}) {
+    if (!source.exists(directory + part)) continue;
     check(target.create_directory(copy + part).has_value());
     const auto names = source.list(directory + part);
     check(names.has_value());
@@ -183,12 +186,18 @@ void SimCluster::start(NodeId node) {
   host.failure.reset();
   sim::SimWorld& world = host.machine->boot();
   const auto failed = [&host](Error why) { host.failure = std::move(why); };
-  Result<std::unique_ptr<Node>> opened = Node::open(world, config_of(node), failed);
+  NodeConfig config = config_of(node);
+  if (options_.random_encryption)
+    config.load_master_keys = random_master_keys(seed_, node, scheduler_);
+  Result<std::unique_ptr<Node>> opened = Node::open(world, std::move(config), failed);
   if (!opened) throw std::runtime_error(to_string(opened.error()));
   host.node = std::move(*opened);
   host.node->start();
   asio::co_spawn(world.control().executor(), note_ready(host),
                  [](std::exception_ptr escaped) { check(escaped == nullptr); });
+  if (options_.random_encryption)
+    asio::co_spawn(world.loop(0).executor(), rotate_keys_later(*host.node, world.loop(0)),
+                   [](std::exception_ptr escaped) { check(escaped == nullptr); });
 }
 
 template <class T>
@@ -239,6 +248,17 @@ Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove(NodeId at, kv::
 Task<std::optional<kv::Outcome<kv::Listing>>> SimCluster::list(NodeId at, kv::List request,
                                                                Duration time) {
   return as_client(at, &Node::lister, &kv::Lister::list, std::move(request), time);
+}
+
+Task<std::optional<kv::Outcome<RecordPage>>> SimCluster::read_range(NodeId at,
+                                                                    kv::RangeRead request,
+                                                                    Duration time) {
+  return as_client(at, &Node::backup_source, &kv::BackupSource::read, std::move(request), time);
+}
+
+Task<std::optional<kv::Outcome<kv::BucketNames>>> SimCluster::backup_buckets(NodeId at,
+                                                                             Duration time) {
+  return ask(at, node(at).backup_source(0).buckets("", deadline(at, time)), time);
 }
 
 Task<std::optional<kv::Outcome<kv::Found>>> SimCluster::get(NodeId at, kv::KeyName name,
@@ -371,7 +391,8 @@ raft::GroupStatus SimCluster::group(NodeId at) {
 void SimCluster::offline(NodeId machine, const std::function<void(engine::Db&)>& work) {
   offline(machine, [&](sim::SimWorld& world, const std::string& directory) {
     const auto lane = world.make_lane("meta");
-    const auto meta = open_meta(world.files(), directory, 1, *lane, *lane);
+    const auto unlocked = options_.random_encryption ? unlocked_files(world) : nullptr;
+    const auto meta = open_meta(unlocked ? *unlocked : world.files(), directory, 1, *lane, *lane);
     if (!meta) throw std::runtime_error(to_string(meta.error()));
     work(**meta);
   });
@@ -392,7 +413,9 @@ void SimCluster::offline_data(
     engine::Options options;
     options.directory = directory + "/data";
     options.tables = kv::data_tables();
-    const auto data = engine::Db::open(options, world.files(), {*lane, *lane, *lane});
+    const auto unlocked = options_.random_encryption ? unlocked_files(world) : nullptr;
+    const auto data =
+        engine::Db::open(options, unlocked ? *unlocked : world.files(), {*lane, *lane, *lane});
     if (!data) throw std::runtime_error(to_string(data.error()));
     work(**data, options.directory);
   });

@@ -35,6 +35,9 @@ struct SimClusterOptions {
   bool founded_at_level_1 = false;
   /// Changes the configuration of a machine, at each start.
   std::function<void(NodeId machine, NodeConfig& config)> configure = {};
+  /// For two seeds in three, each start of a node draws its active master key, or none, and may
+  /// rotate it while the node runs. See tests/node/sim_encryption.hpp.
+  bool random_encryption = false;
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
@@ -98,6 +101,10 @@ class SimCluster final : public sim::Victims {
   Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time);
   /// The request's deadline is `time` from now.
   Task<std::optional<kv::Outcome<kv::Listing>>> list(NodeId at, kv::List request, Duration time);
+  Task<std::optional<kv::Outcome<RecordPage>>> read_range(NodeId at, kv::RangeRead request,
+                                                          Duration time);
+  /// The first page.
+  Task<std::optional<kv::Outcome<kv::BucketNames>>> backup_buckets(NodeId at, Duration time);
 
   /// What a watch tells within `time`, and where it goes on.
   struct Heard {

@@ -4,7 +4,7 @@ if get_option('b_sanitize').contains('address')
   parser_tests = files('../cluster/state_fixture.cpp')
   foreach name : [
       'api/batch_reader', 'api/content_coding_stream', 'api/json_text', 'api/kv_fields', 'api/kv_terms',
-      'api/origin', 'api/preconditions', 'api/router', 'api/text', 'api/trace_context',
+      'api/origin', 'api/preconditions', 'api/router', 'api/strong_requests', 'api/text', 'api/trace_context',
       'cluster/cluster_wire', 'cluster/metadata_codec', 'cluster/swim_coding',
       'kv/bundle', 'kv/context', 'kv/dot_set', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hint',
       'kv/record', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/storage_key', 'kv/transfer_wire',

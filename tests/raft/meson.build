@@ -19,4 +19,5 @@ suites += {'raft': [
     'state_search.cpp',
     'storage_test.cpp',
     'voters.cpp',
+    'hosted_core_test.cpp',
   ), [raft, sim]]}

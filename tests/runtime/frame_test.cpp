@@ -173,8 +173,8 @@ TEST_CASE("a header of random bytes is refused or within the bounds") {
 }
 
 TEST_CASE("a transport's own errors keep their meaning across the wire") {
-  for (const ErrorCode code :
-       {ErrorCode::unreachable, ErrorCode::busy, ErrorCode::timeout, ErrorCode::unsupported}) {
+  for (const ErrorCode code : {ErrorCode::unreachable, ErrorCode::busy, ErrorCode::timeout,
+                               ErrorCode::unsupported, ErrorCode::denied}) {
     const Error sent{code, "why"};
     const Error received = decode_error(encode_error(sent));
     CHECK(received.code == code);

@@ -3,10 +3,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import { Demo, openBrowser, until } from './cluster.mjs';
+import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
 
-const axe = readFileSync(new URL('../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8');
-const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'activity', 'activity?of=logs', 'metrics'];
+const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'activity', 'activity?of=logs', 'metrics', 'access'];
 
 let demo, browser, complaints;
 const asked = new Set(); // what pages asked of nodes
@@ -151,10 +150,7 @@ describe('the dashboard', () => {
       for (const view of views) {
         const page = await open(view, { context });
         await until(async () => (await page.locator('main').innerText()).length > 40, view);
-        await page.evaluate(axe);
-        const { violations } = await page.evaluate(() => globalThis.axe.run());
-        const found = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
-        assert.deepEqual(found.map(({ id, nodes }) => `${view}: ${id} ${nodes[0].html}`), []);
+        assert.deepEqual(await seriousBarriers(page), [], view);
         await page.close();
       }
       await context.close();
@@ -292,7 +288,7 @@ describe('the contract of the nodes', () => {
 
   it('has all that the pages asked for', () => {
     const routes = Object.entries(contract.paths).flatMap(([path, item]) => {
-      const pattern = path.replace('{bucket}', '[^/]+').replace('{key}', '.+');
+      const pattern = path.replace('{bucket}', '[^/]+').replace('{key}', '.*').replace(/\{\w+\}/, '[^/]+');
       return Object.keys(item).map((method) => new RegExp(`^${method} ${pattern}$`));
     });
     assert.ok(asked.size > 20);

@@ -1,11 +1,15 @@
 // The frame: where am I, which node tells me this, and is it still true?
 
+import type { FunctionComponent } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { clock } from './model/format';
+import type { Verb } from './model/permissions';
 import { Sign, type Mood } from './parts/basic';
 import { go, href, place } from './router';
+import { continueWith, identity, may, session, token } from './session';
 import { link, live, overview, self, type Mode } from './state';
 import { choice, nextTheme } from './theme';
+import { Access } from './views/access/Access';
 import { Activity } from './views/Activity';
 import { Data } from './views/Data';
 import { Metrics } from './views/Metrics';
@@ -13,19 +17,27 @@ import { Nodes } from './views/Nodes';
 import { Overview } from './views/Overview';
 import { Plan } from './views/Plan';
 import { RingView } from './views/RingView';
+import { SignIn } from './views/SignIn';
 import { Transfers } from './views/Transfers';
 
-const views = {
-  overview: { name: 'Overview', view: Overview },
-  ring: { name: 'Ring', view: RingView },
-  nodes: { name: 'Nodes', view: Nodes },
-  transfers: { name: 'Transfers', view: Transfers },
-  plan: { name: 'Plan', view: Plan },
-  data: { name: 'Data', view: Data },
-  activity: { name: 'Activity', view: Activity },
-  metrics: { name: 'Metrics', view: Metrics },
+/** A view is offered to users who have one of its `verbs`. */
+const views: Record<string, { name: string; view: FunctionComponent; verbs: Verb[] }> = {
+  overview: { name: 'Overview', view: Overview, verbs: ['monitor'] },
+  ring: { name: 'Ring', view: RingView, verbs: ['monitor'] },
+  nodes: { name: 'Nodes', view: Nodes, verbs: ['monitor'] },
+  transfers: { name: 'Transfers', view: Transfers, verbs: ['monitor'] },
+  plan: { name: 'Plan', view: Plan, verbs: ['cluster'] },
+  data: { name: 'Data', view: Data, verbs: ['read', 'list', 'lock', 'bucket_admin', 'monitor'] },
+  activity: { name: 'Activity', view: Activity, verbs: ['monitor'] },
+  metrics: { name: 'Metrics', view: Metrics, verbs: ['monitor'] },
+  access: { name: 'Access', view: Access, verbs: ['auth'] },
 };
-type ViewName = keyof typeof views;
+
+const offered = () => (session.value === 'open' ? Object.keys(views).filter((name) => views[name].verbs.some((verb) => may(verb))) : []);
+
+function NoView() {
+  return <p class="quiet">{session.value === 'open' ? 'Your roles allow nothing that the dashboard shows. Ask an administrator for access.' : 'Connecting…'}</p>;
+}
 
 const modes: Record<Mode, { mood: Mood; text: string }> = {
   connecting: { mood: 'info', text: 'connecting' },
@@ -60,6 +72,12 @@ function Find() {
   );
 }
 
+function Account() {
+  const { mode, user } = identity.value;
+  if (token) return <><b title="Signed-in user">{user}</b><button type="button" onClick={() => continueWith('')}>Sign out</button></>;
+  return <>{user && <b title="User of the client certificate">{user}</b>}{mode !== 'off' && !user && <button type="button" onClick={() => (session.value = 'asked')}>Sign in</button>}</>;
+}
+
 function Masthead({ current }: { current: string }) {
   const { mood, text } = modes[link.value.mode];
   return (
@@ -69,13 +87,14 @@ function Masthead({ current }: { current: string }) {
         Ouro
       </a>
       <nav aria-label="Views">
-        {Object.entries(views).map(([view, { name }]) => (
-          <a key={view} href={href(view)} aria-current={view === current ? 'page' : undefined}>{name}</a>
+        {offered().map((view) => (
+          <a key={view} href={href(view)} aria-current={view === current ? 'page' : undefined}>{views[view].name}</a>
         ))}
       </nav>
-      <Find />
+      {offered().includes('ring') && <Find />}
       <div class="where">
-        <Sign mood={mood}>{self.value} {text}</Sign>
+        {session.value !== 'asked' && <Sign mood={mood}>{self.value} {text}</Sign>}
+        {session.value === 'open' && <Account />}
         <button type="button" onClick={nextTheme} title="Theme" aria-label={`Theme: ${choice.value}`}>{{ auto: 'Auto', light: 'Light', dark: 'Dark' }[choice.value]}</button>
       </div>
     </header>
@@ -100,16 +119,18 @@ function Notices() {
 }
 
 export function App() {
-  const name = place.value.view in views ? (place.value.view as ViewName) : 'overview';
-  const { view: View, name: title } = views[name];
+  const names = offered();
+  const name = names.includes(place.value.view) ? place.value.view : names[0];
+  const { view: View, name: title } = views[name] ?? (session.value === 'asked' ? { view: SignIn, name: 'Sign in' } : { view: NoView, name: 'Dashboard' });
   const main = useRef<HTMLElement>(null);
   const first = useRef(true);
   useEffect(() => {
     document.title = `${title} · Ouro`;
+    if (!name) return;
     if (!first.current) main.current?.focus({ preventScroll: true });
     document.documentElement.scrollTop = 0; // the view begins below the masthead
     first.current = false;
-  }, [name]);
+  }, [title]);
   return (
     <div class={link.value.mode === 'lost' ? 'stale' : ''}>
       <Masthead current={name} />

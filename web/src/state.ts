@@ -1,11 +1,13 @@
 // What all views share, and the one loop that keeps it true.
 
 import { computed, signal } from '@preact/signals';
-import { get, Problem, send } from './api/client';
+import { get, Problem, problemOf, send } from './api/client';
 import { addressAt, firstAlive } from './api/elsewhere';
-import { openStream } from './api/stream';
+import { openStream, type Stream } from './api/stream';
 import type { Cluster, History, Overview, RingDocument } from './api/types';
 import { follow, fresh, keep, momentOf, nothing, remembered, type Message } from './model/live';
+import { unrestricted, type Identity } from './model/permissions';
+import { identity, may, session } from './session';
 import { choice } from './theme';
 
 export const live = signal(nothing);
@@ -31,6 +33,10 @@ const drawn = 'get,put,delete,get_p50_us,get_p99_us,get_p999_us,put_p50_us,put_p
 let heard = 0;
 let failures = 0;
 let details = 0;
+let identified = 0;
+let streaming = false;
+let following = false;
+let stream: Stream | null = null;
 
 function setMode(mode: Mode): void {
   if (link.value.mode !== mode) link.value = { mode, since: Date.now() };
@@ -61,7 +67,42 @@ async function refreshDetails(): Promise<void> {
   [ring.value, cluster.value] = await Promise.all([get<RingDocument>('/v1/ring'), get<Cluster>('/v1/cluster')]);
 }
 
+/** Reads the user's grants, which may change at any time. A node without access control allows everything. */
+async function identify(): Promise<void> {
+  const response = await send('/v1/auth/whoami');
+  const problem = response.ok ? null : await problemOf(response);
+  if (problem && !problem.absent) throw problem;
+  const next: Identity = problem ? unrestricted : await response.json();
+  if (JSON.stringify(next) !== JSON.stringify(identity.value)) identity.value = next;
+  access.value = response.headers.get('Ouro-Access') === 'read' ? 'read' : 'write';
+  if (session.value === 'unknown') session.value = 'open';
+  identified = Date.now();
+}
+
+/** Starts or stops following the cluster's events. */
+function setFollowing(wanted: boolean): void {
+  if (wanted === following) return;
+  following = wanted;
+  stream?.close();
+  stream = wanted && streaming ? openStream(identity.value.token_id ?? '', take, whole) : null;
+  stream?.refresh();
+  if (!wanted) return;
+  // What happened before the page was opened; nodes that do not remember it are no trouble.
+  get<History>(`/v1/history?step=1&series=${drawn}`).then((history) => {
+    const since = live.value.moments;
+    const before = remembered(history).filter(({ at }) => !since.length || at < since[0].at);
+    live.value = { ...live.value, moments: [...before, ...since] };
+  }, () => {});
+}
+
 async function lookOnce(): Promise<void> {
+  if (failures > 0 || Date.now() - identified > slowly_ms) await identify();
+  setFollowing(may('monitor'));
+  if (!following) {
+    failures = 0;
+    setMode('polling');
+    return;
+  }
   if (Date.now() - heard > quiet_ms) {
     const data = await get<Overview>('/v1/overview');
     live.value = follow(live.value, { event: 'snapshot', data });
@@ -82,10 +123,12 @@ async function move(): Promise<void> {
 
 async function loop(): Promise<void> {
   try {
-    if (!document.hidden) await lookOnce();
+    if (session.value === 'asked') setFollowing(false);
+    else if (!document.hidden) await lookOnce();
   } catch (error) {
     // One refusal may be a hiccup. A node that has said that it ends is believed at once.
-    if (++failures >= 2 || live.value.leaving) {
+    const responding = error instanceof Problem && [401, 403, 429].includes(error.status);
+    if ((++failures >= 2 && !responding) || live.value.leaving) {
       setMode('lost');
       if (error instanceof Problem && error.status === 0) await move();
     }
@@ -93,15 +136,8 @@ async function loop(): Promise<void> {
   setTimeout(loop, tick_ms);
 }
 
-export async function start(streaming: boolean): Promise<void> {
-  send('/').then(({ headers }) => (access.value = headers.get('Ouro-Access') === 'read' ? 'read' : 'write'), () => {});
-  if (streaming) openStream(take, whole)?.refresh();
-  // What happened before the page was opened; nodes that do not remember it are no trouble.
-  get<History>(`/v1/history?step=1&series=${drawn}`).then((history) => {
-    const since = live.value.moments;
-    const before = remembered(history).filter(({ at }) => !since.length || at < since[0].at);
-    live.value = { ...live.value, moments: [...before, ...since] };
-  }, () => {});
+export async function start(withStream: boolean): Promise<void> {
+  streaming = withStream;
   await loop();
 }
 

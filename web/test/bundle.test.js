@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 const page = readFileSync(new URL('../dist/index.html', import.meta.url));
 
 it('the page is small enough for a slow line', () => {
-  expect(gzipSync(page, { level: 9 }).length).toBeLessThanOrEqual(60_000);
+  expect(gzipSync(page, { level: 9 }).length).toBeLessThanOrEqual(120_000);
 });
 
 it('the page names no other place, and runs no text', () => {

@@ -27,6 +27,11 @@ std::string_view name_of(cluster::Durability durability) {
   return "memory";
 }
 
+std::string_view name_of(cluster::Conflicts conflicts) {
+  if (conflicts == cluster::Conflicts::strong) return "strong";
+  return conflicts == cluster::Conflicts::lww ? "lww" : "siblings";
+}
+
 /// r and w: a number, or the majority of those that there are.
 Json quorum(unsigned count) { return count == 0 ? Json("quorum") : Json(count); }
 
@@ -36,7 +41,8 @@ void add_properties(Json& object, const BucketProperties& properties) {
   object["w"] = quorum(properties.w);
   object["pr"] = properties.pr;
   object["pw"] = properties.pw;
-  object["conflict"] = properties.conflicts == cluster::Conflicts::lww ? "lww" : "siblings";
+  object["conflict"] = name_of(properties.conflicts);
+  if (properties.shards != 0) object["shards"] = properties.shards;
   object["durability"] = name_of(properties.durability);
   object["sloppy"] = properties.sloppy;
   object["require_context"] = properties.require_context;
@@ -72,8 +78,10 @@ void read_flag(JsonReader& reader, const char* name, bool& flag) {
 void read_words(JsonReader& reader, BucketProperties& properties) {
   if (reader.has("conflict")) {
     const std::string word = reader.text("conflict");
-    if (word != "siblings" && word != "lww") reader.fail("\"conflict\" must be siblings or lww");
-    properties.conflicts = word == "lww" ? cluster::Conflicts::lww : cluster::Conflicts::siblings;
+    using enum cluster::Conflicts;
+    properties.conflicts = word == "strong" ? strong : word == "lww" ? lww : siblings;
+    if (word != name_of(properties.conflicts))
+      reader.fail("\"conflict\" must be siblings, lww or strong");
   }
   if (reader.has("durability")) {
     const auto durability = durability_named(reader.text("durability"));
@@ -83,7 +91,21 @@ void read_words(JsonReader& reader, BucketProperties& properties) {
   if (reader.has("placement")) properties.placement = reader.text("placement");
 }
 
+/// A strong bucket inherits only the defaults that apply to it.
+BucketProperties strong_defaults(const BucketProperties& defaults) {
+  BucketProperties properties;
+  properties.n = defaults.n;
+  properties.watch = defaults.watch;
+  properties.ttl_seconds = defaults.ttl_seconds;
+  properties.value_max = defaults.value_max;
+  properties.placement = defaults.placement;
+  properties.shards = 1;
+  return properties;
+}
+
 Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties properties) {
+  if (reader.is_text("conflict", "strong")) properties = strong_defaults(properties);
+  read_count(reader, "shards", properties.shards);
   read_count(reader, "n", properties.n);
   read_quorum(reader, "r", properties.r);
   read_quorum(reader, "w", properties.w);

@@ -1,10 +1,13 @@
 // The properties of buckets: how many replicas, what a write means, what becomes of conflicts.
 #include "api/admin/bucket_json.hpp"
 #include "api/admin/cluster_problem.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/state/access_rules.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/admin.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -27,10 +30,11 @@ constexpr Duration looking_time = 5s;
 Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command) {
   const Services& with = call.services;
   const Instant deadline = with.clock.now() + command_time;
-  std::string who = "operator, request " + call.asked.request_id;
+  std::string who = origin_of(call);
   Task<Result<cluster::Applied>> carried =
       with.administration.carry_out(std::move(command), std::move(who), deadline);
   const Result<cluster::Applied> applied = co_await std::move(carried);
+  if (applied) call.caller.describe_change(applied->what);
   if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
   co_return applied;
 }
@@ -178,10 +182,54 @@ Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
   co_return content.error();
 }
 
+Task<Result<bool>> has_eventual_keys(const Services& with, std::string bucket) {
+  const Result<cluster::BucketContent> content = co_await content_of(with, std::move(bucket), 1);
+  if (!content) co_return content.error();
+  co_return *content == cluster::BucketContent::some;
+}
+
+strong::AdminRequest strong_admin_request(const Call& call) {
+  constexpr Duration strong_change_time = 30s;
+  return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time};
+}
+
+/// A creation or drop that times out may be recorded already, and then continues.
+HttpResponse problem_with_strong_change(Error error, const Asked& asked) {
+  if (error.code == ErrorCode::timeout) error.code = ErrorCode::connection_lost;
+  return problem_with_bucket(error, asked);
+}
+
+Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties properties) {
+  const Services& with = call.services;
+  strong::KeyCheck has_keys = [&with, bucket = call.name.bucket] {
+    return has_eventual_keys(with, bucket);
+  };
+  const Status created = co_await with.strong_admin->create(
+      strong_admin_request(call), std::move(properties), std::move(has_keys));
+  if (!created) co_return problem_with_strong_change(created.error(), call.asked);
+  call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
+  const auto state = with.administration.state();
+  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), 201);
+}
+
+Task<HttpResponse> drop_strong_bucket(Call call) {
+  const Status dropped = co_await call.services.strong_admin->drop(strong_admin_request(call));
+  if (!dropped) co_return problem_with_strong_change(dropped.error(), call.asked);
+  call.caller.describe_change("strong bucket " + call.name.bucket + " was dropped");
+  co_return new_response(204, call.asked);
+}
+
 }  // namespace
 
 HttpResponse get_buckets(const Call& call) {
-  return json_response(call.asked, buckets_json(*call.services.administration.state()));
+  const auto state = call.services.administration.state();
+  if (call.caller.may(allow::bucket_member.verbs))
+    return json_response(call.asked, buckets_json(*state));
+  cluster::State visible = *state;
+  visible.buckets = {};
+  for (const auto& [name, bucket] : state->buckets)
+    if (call.caller.may_in(cluster::all_verbs(), name)) visible.buckets[name] = bucket;
+  return json_response(call.asked, buckets_json(visible));
 }
 
 HttpResponse get_bucket(const Call& call) {
@@ -205,9 +253,13 @@ Task<HttpResponse> put_bucket(Call call) {
   Checked<cluster::BucketProperties> wanted =
       parse_properties(call.request.body.view(), with.administration.state()->defaults);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
+  const bool is_strong = is_strong_bucket(with, call.name.bucket);
+  if (!is_strong && wanted->conflicts == cluster::Conflicts::strong)
+    co_return co_await create_strong_bucket(std::move(call), *std::move(wanted));
   const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
   cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
-  const Status looked = co_await look_into(call, set);
+  Status looked;
+  if (!is_strong) looked = co_await look_into(call, set);
   if (!looked) co_return problem_with_bucket(looked.error(), call.asked);
   const Epoch hold = set.hold;
   cluster::CommandBody command = std::move(set);
@@ -224,6 +276,8 @@ Task<HttpResponse> delete_bucket(Call call) {
     co_return problem_response(Problem(400, "bad_parameter", "keep can only be \"properties\""),
                                call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await drop_strong_bucket(std::move(call));
   if (!is_configured(call.services, call.name.bucket)) {
     // It goes by the defaults, and is there for as long as it has keys.
     const Result<cluster::BucketContent> content =

@@ -43,18 +43,19 @@ Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable
   const cluster::Member& member = state.members.at(id);
   const cluster::Seat& seat = *cluster::seat(state, id);
   const auto status = cluster::status(state, id);
-  return {{"id", to_integer(id)},
-          {"name", member.name},
-          {"http", "http://" + address_text(member.host, member.http_port)},
-          {"peer", address_text(member.host, member.peer_port)},
-          {"zone", seat.zone},
-          {"weight", seat.weight},
-          {"status", status ? cluster::name(*status) : ""},
-          {"lost", member.lost},
-          {"boot", member.boot},
-          {"feature_level_max", member.features.max},
-          {"reachable", reachable(id)},
-          {"liveness", liveness_entry(look, id)}};
+  return {
+      {"id", to_integer(id)},
+      {"name", member.name},
+      {"http", (look.https ? "https://" : "http://") + address_text(member.host, member.http_port)},
+      {"peer", address_text(member.host, member.peer_port)},
+      {"zone", seat.zone},
+      {"weight", seat.weight},
+      {"status", status ? cluster::name(*status) : ""},
+      {"lost", member.lost},
+      {"boot", member.boot},
+      {"feature_level_max", member.features.max},
+      {"reachable", reachable(id)},
+      {"liveness", liveness_entry(look, id)}};
 }
 
 Json node_name(const State& state, NodeId node) {

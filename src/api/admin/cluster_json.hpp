@@ -22,7 +22,8 @@ struct ClusterLook {
   raft::GroupStatus group;
   NodeId self{};
   Instant now;
-  WallTime wall = 0;  ///< The same moment.
+  WallTime wall = 0;   ///< The same moment.
+  bool https = false;  ///< The scheme of members' URLs.
 };
 
 /// Members, the metadata group, what is staged, the running change and the newest of the audit.

@@ -2,6 +2,7 @@
 #include "api/admin/cluster_json.hpp"
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/cluster_request_json.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/what_if.hpp"
@@ -25,11 +26,10 @@ constexpr Duration plan_time = 60s;
 /// Sizes that are told later are left out.
 constexpr Duration measuring_time = 1s;
 
-std::string who(const Asked& asked) { return "operator, request " + asked.request_id; }
-
-HttpResponse answer_of(const Result<cluster::Applied>& applied, const Asked& asked) {
-  if (!applied) return problem_response(problem_of(applied.error(), true), asked);
-  return json_response(asked, applied_json(*applied));
+HttpResponse answer_of(const Result<cluster::Applied>& applied, const Call& call) {
+  if (!applied) return problem_response(problem_of(applied.error(), true), call.asked);
+  call.caller.describe_change(applied->what);
+  return json_response(call.asked, applied_json(*applied));
 }
 
 ClusterLook look_at(const Services& with) {
@@ -46,8 +46,8 @@ Task<HttpResponse> carry_out(Checked<cluster::CommandBody> command, Call call) {
   if (!command) co_return problem_response(command.error(), call.asked);
   const Services& with = call.services;
   const Result<cluster::Applied> applied = co_await with.administration.carry_out(
-      *std::move(command), who(call.asked), with.clock.now() + command_time);
-  co_return answer_of(applied, call.asked);
+      *std::move(command), origin_of(call), with.clock.now() + command_time);
+  co_return answer_of(applied, call);
 }
 
 /// A node that answers is not lost, but would end for good.
@@ -80,6 +80,7 @@ Task<HttpResponse> get_cluster(Call call) {
   const raft::GroupStatus group = co_await with.administration.group();
   ClusterLook look = look_at(with);
   look.group = group;
+  look.https = call.request.head.peer != nullptr && call.request.head.peer->tls;
   const auto reachable = [&with](NodeId node) { return with.reachable(node); };
   co_return json_response(call.asked, cluster_json(look, reachable));
 }
@@ -105,8 +106,8 @@ Task<HttpResponse> commit_plan(Call call) {
   if (!hash) co_return problem_response(hash.error(), call.asked);
   const Services& with = call.services;
   const Result<cluster::Applied> applied =
-      co_await with.administration.commit(*hash, who(call.asked), with.clock.now() + plan_time);
-  co_return answer_of(applied, call.asked);
+      co_await with.administration.commit(*hash, origin_of(call), with.clock.now() + plan_time);
+  co_return answer_of(applied, call);
 }
 
 Task<HttpResponse> stage_change(Call call) {

@@ -39,12 +39,12 @@ std::string member_sources(const cluster::View& view) {
   return sources;
 }
 
-std::string policy(const DashboardPage& page, const cluster::View& view) {
+std::string policy(const DashboardPage& page, const std::string& members) {
   std::string text = "default-src 'none'; script-src ";
   text += page.scripts;
   text += "; style-src ";
   text += page.styles;
-  text += "; font-src data:; img-src 'self' data: blob:; connect-src 'self'" + member_sources(view);
+  text += "; font-src data:; img-src 'self' data: blob:; connect-src 'self'" + members;
   text += "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
   return text;
 }
@@ -52,7 +52,7 @@ std::string policy(const DashboardPage& page, const cluster::View& view) {
 }  // namespace
 
 HttpResponse dashboard_response(const DashboardPage& page, const HttpHead& head,
-                                const cluster::View& view, const Asked& asked) {
+                                const cluster::View& view, const Asked& asked, bool name_members) {
   if (page.html.empty())
     return problem_response(
         Problem(404, "dashboard_disabled",
@@ -65,7 +65,7 @@ HttpResponse dashboard_response(const DashboardPage& page, const HttpHead& head,
   response.fixed_fields = page_fields;
   response.set("X-Request-Id", asked.request_id);
   response.set("ETag", "\"" + etag + "\"");
-  response.set("Content-Security-Policy", policy(page, view));
+  response.set("Content-Security-Policy", policy(page, name_members ? member_sources(view) : ""));
   if (names_etag(head.field("If-None-Match"), etag)) {
     response.status = 304;
     return response;

@@ -1,6 +1,7 @@
 // What is this node, and what does it show to browsers?
 #include "api/admin/dashboard.hpp"
 #include "api/admin/openapi.hpp"
+#include "api/http/access_gate.hpp"
 #include "api/http/json.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/version.hpp"
@@ -30,8 +31,10 @@ HttpResponse get_openapi_yaml(const Call& call) {
 }
 
 HttpResponse get_dashboard(const Call& call) {
+  // The page needs no credentials, so a node that checks them shows no addresses with it.
+  const bool secured = call.caller.gate() != nullptr && call.caller.gate()->enabled();
   return dashboard_response(dashboard_page(), call.request.head, *call.services.metadata.view(),
-                            call.asked);
+                            call.asked, !secured);
 }
 
 // The page's own addresses are relative to /ui/.

@@ -7,8 +7,10 @@ namespace ouro::api {
 HttpResponse get_ring(const Call& call) {
   const Services& with = call.services;
   const auto reachable = [&with](NodeId node) { return with.reachable(node); };
-  return json_response(call.asked, ring_json(*with.metadata.view(), *with.administration.state(),
-                                             reachable, with.clock.wall()));
+  return json_response(
+      call.asked,
+      ring_json(*with.metadata.view(), *with.administration.state(), reachable, with.clock.wall(),
+                call.request.head.peer != nullptr && call.request.head.peer->tls));
 }
 
 HttpResponse get_place(const Call& call) {

@@ -7,6 +7,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
 #include "kv/model/batcher.hpp"
 #include "runtime/url.hpp"
@@ -44,11 +45,17 @@ class ItemReader {
     } else if (name == "key") {
       item_.name.key = std::move(text);
     } else if (name == "value") {
-      item_.value = SharedBytes(std::move(text));
+      read_value(SharedBytes(std::move(text)));
     } else if (name == "key_base64") {
       item_.name.key = decoded(name, text);
     } else if (name == "value_base64") {
-      item_.value = SharedBytes(decoded(name, text));
+      read_value(SharedBytes(decoded(name, text)));
+    } else if (name == "content_type_base64") {
+      item_.fields.emplace_back("Content-Type", decoded(name, text));
+    } else if (name == "meta_base64") {
+      item_.fields.emplace_back(raw_meta_field, decoded(name, text));
+      if (!is_well_formed_meta(item_.fields.back().second))
+        fail("\"meta_base64\" is not metadata as a get returns it");
     } else {
       read_other(name, std::move(text));
     }
@@ -56,11 +63,19 @@ class ItemReader {
   void read_meta(const std::string& name, std::string text) {
     item_.fields.emplace_back("Ouro-Meta-" + name, std::move(text));
   }
-  void read_value(SharedBytes value) { item_.value = std::move(value); }
+  void read_value(SharedBytes value) {
+    item_.value = std::move(value);
+    has_value_ = true;
+  }
+  void read_null(std::string_view name) {
+    null_value_ = null_value_ || name == "value" || name == "value_base64";
+  }
 
   BatchItem take() {
     if (!named_) fail("an operation is an object with \"op\", \"bucket\" and \"key\"");
-    named_ = false;
+    if (item_.method == HttpMethod::put && null_value_ && !has_value_)
+      fail(R"(the value is null: send "" for an empty value, or delete the key)");
+    named_ = has_value_ = null_value_ = false;
     return std::exchange(item_, {});
   }
 
@@ -94,6 +109,7 @@ class ItemReader {
 
   BatchItem item_;
   bool named_ = false;  // has it an "op"?
+  bool has_value_ = false, null_value_ = false;
 };
 
 /// Reads {"ops":[{"name":"text"|number, ...}, ...]}, and nothing else.
@@ -209,7 +225,10 @@ class BatchReader final : public nlohmann::json_sax<Json> {
   bool too_many() const { return items_.size() > kv::batch_operations_max; }
   std::vector<BatchItem> take() { return std::move(items_); }
 
-  bool null() override { return at_ == At::item || at_ == At::meta || other(); }
+  bool null() override {
+    if (at_ == At::item) reader_.read_null(name_);
+    return at_ == At::item || at_ == At::meta || other();
+  }
   bool boolean(bool) override { return other(); }
   bool number_integer(number_integer_t) override { return other(); }
   bool number_float(number_float_t, const string_t&) override { return other(); }

@@ -4,6 +4,7 @@
 #include "api/data/batch_json.hpp"
 #include "api/data/kv_operation.hpp"
 #include "api/data/kv_terms.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
@@ -64,6 +65,20 @@ Asked asked_of(const Call& batch, const BatchItem& item) {
   return {item.method, batch.asked.request_id, batch.asked.trace, true};
 }
 
+Verb verb_of(const BatchItem& item) {
+  if (item.method == HttpMethod::get) return Verb::read;
+  return item.method == HttpMethod::del ? Verb::remove : Verb::write;
+}
+
+/// A denied operation is reported in its place, and the others are carried out.
+void authorize_operations(const Call& call, std::vector<BatchItem>& items) {
+  if (call.caller.principal() == nullptr) return;
+  charge_operations(call, items.size());
+  for (BatchItem& item : items)
+    if (!item.problem)
+      item.problem = check_key(call, verb_of(item), item.name.bucket, item.name.key);
+}
+
 Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response) {
   const Call& whole = batch.call;
   const Asked asked = asked_of(whole, item);
@@ -77,10 +92,13 @@ Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response
   if (!problem && gets && batch.full) problem = answers_too_large();
   if (!problem) {
     Checked<Named> named = read_target(*match, target);
+    // The path may spell a name in another way than the one that was authorized.
+    if (named && !(named->name.bucket == item.name.bucket && named->name.key == item.name.key))
+      if (auto denied = check_key(whole, verb_of(item), named->name.bucket, named->name.key))
+        named = *std::move(denied);
     if (named) {
-      Call call{
-          whole.services,  request,     std::move(named->name), std::move(named->query), asked,
-          whole.unpacking, whole.unsent};
+      Call call{whole.services, request,         std::move(named->name), std::move(named->query),
+                asked,          whole.unpacking, whole.unsent,           whole.caller};
       response = co_await match->route->action.waiting(std::move(call));
       if (gets) response = batch.keep(std::move(response), asked);
       co_return;
@@ -106,6 +124,7 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
 /// or is wrong: carry_out() tells that. (Of a name that is wrong kv::Together carries out nothing.)
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
+  if (is_strong_bucket(batch.services, item.name.bucket)) return std::nullopt;
   HttpRequest request = request_of(batch, item);
   Checked<KvOrder> order = read_order(request, item.name, {}, *batch.services.metadata.view());
   if (!order) return std::nullopt;
@@ -165,6 +184,7 @@ Task<HttpResponse> run_batch(Call call) {
   std::size_t size = 0;
   for (const BatchItem& item : *items) size += item.value.size();
   if (size > kv::batch_size_max) co_return problem_response(too_large(), call.asked);
+  authorize_operations(call, *items);
   if (!fields->idempotency_key.empty())
     co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
 

@@ -34,6 +34,8 @@ constexpr std::array known{
     Known{"Idempotency-Key", &KvFields::idempotency_key},
     Known{"Ouro-TTL", &KvFields::ttl},
     Known{"Prefer", &KvFields::prefer},
+    Known{"If-Fence", &KvFields::if_fence},
+    Known{"Ouro-Lease", &KvFields::lease},
 };
 
 Problem repeated(std::string_view name) {
@@ -100,6 +102,7 @@ Checked<KvFields> read_fields(const HttpHead& head) {
     std::optional<Problem> problem;
     const Checked<bool> kept = keep(fields, name, value);
     if (!kept) return kept.error();
+    if (name == raw_meta_field) fields.meta += value;
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
         same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
       problem = keep_meta(fields, name, value);

@@ -23,6 +23,8 @@ struct KvFields {
   std::string_view idempotency_key;  ///< Without quotes.
   std::string_view ttl;
   std::string_view prefer;
+  std::string_view if_fence;
+  std::string_view lease;
 
   std::string_view accept;
   std::string_view if_match;

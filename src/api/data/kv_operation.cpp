@@ -4,16 +4,32 @@
 #include "api/http/text.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
 namespace ouro::api {
 namespace {
 
-constexpr std::string_view default_content_type = "application/octet-stream";
+/// The first header of a write that only a strong bucket can obey; null if there is none.
+const char* strong_only_header(const KvFields& fields) {
+  if (fields.if_match.data() != nullptr) return "If-Match";
+  if (fields.if_none_match.data() != nullptr) return "If-None-Match";
+  if (fields.if_fence.data() != nullptr) return "If-Fence";
+  return fields.lease.data() != nullptr ? "Ouro-Lease" : nullptr;
+}
 
 std::optional<std::string> context_of(const KvFields& fields) {
   if (fields.context.data() == nullptr) return std::nullopt;
   return std::string(fields.context);
+}
+
+std::optional<std::uint64_t> parse_ttl(std::string_view text) {
+  constexpr std::uint64_t seconds_max = std::uint64_t{100} * 365 * 86'400;
+  std::uint64_t seconds = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
+  if (error != std::errc() || end != text.data() + text.size() || seconds > seconds_max)
+    return std::nullopt;
+  return seconds;
 }
 
 unsigned replicas_of(const cluster::View& view, const std::string& bucket) {
@@ -25,10 +41,9 @@ kv::WriteTerms write_terms(const KvTerms& terms, const KvFields& fields) {
 }
 
 kv::Put put_of(HttpRequest& request, kv::KeyName name, const KvTerms& terms, KvFields& fields) {
-  const bool typed = !fields.content_type.empty();
   kv::Put put{std::move(name),
               std::move(request.body),
-              std::string(typed ? fields.content_type : default_content_type),
+              stored_content_type(fields),
               context_of(fields),
               terms.w,
               request.received + terms.timeout,
@@ -39,11 +54,27 @@ kv::Put put_of(HttpRequest& request, kv::KeyName name, const KvTerms& terms, KvF
 
 }  // namespace
 
+std::string stored_content_type(const KvFields& fields) {
+  return std::string(fields.content_type.empty() ? "application/octet-stream"
+                                                 : fields.content_type);
+}
+
+Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
+  if (fields.ttl.data() == nullptr) return std::optional<std::uint64_t>();
+  if (const auto seconds = parse_ttl(fields.ttl)) return std::optional<std::uint64_t>(*seconds);
+  return Problem(400, "bad_ttl",
+                 "Ouro-TTL is a number of seconds up to 100 years; 0: the value stays");
+}
+
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
                             const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view) {
   Checked<KvFields> fields = read_fields(request.head);
   if (!fields) return fields.error();
+  const bool reads =
+      request.head.method == HttpMethod::get || request.head.method == HttpMethod::head;
+  if (const char* const header = reads ? nullptr : strong_only_header(*fields))
+    return needs_strong_bucket(header, name.bucket);
   KvTerms terms;
   if (!query.empty()) {
     const Checked<KvTerms> read = read_terms(query, replicas_of(view, name.bucket));
@@ -56,18 +87,13 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
     return KvOrder{kv::Remove{std::move(name), context_of(*fields), terms.w, deadline,
                               write_terms(terms, *fields)},
                    *std::move(fields)};
-  if (request.head.method == HttpMethod::get || request.head.method == HttpMethod::head)
+  if (reads)
     return KvOrder{kv::Get{std::move(name), terms.r, deadline, terms.pr}, *std::move(fields)};
 
-  std::optional<std::uint64_t> ttl;
-  if (fields->ttl.data() != nullptr) {
-    ttl = parse_number(fields->ttl);
-    if (!ttl)
-      return Problem(400, "bad_ttl",
-                     "Ouro-TTL is a number of seconds of at most 9 digits; 0: the value stays");
-  }
+  const Checked<std::optional<std::uint64_t>> ttl = read_ttl(*fields);
+  if (!ttl) return ttl.error();
   kv::Put put = put_of(request, std::move(name), terms, *fields);
-  put.ttl_seconds = ttl;
+  put.ttl_seconds = *ttl;
   return KvOrder{std::move(put), *std::move(fields)};
 }
 

@@ -26,8 +26,15 @@ struct KvOrder {
   KvFields fields;  ///< Views of the request.
 };
 
+/// The Content-Type of a write, or the default.
+std::string stored_content_type(const KvFields& fields);
+/// Ouro-TTL in seconds; nothing if it is absent. Problem: bad_ttl.
+Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields);
+/// Adds the SHA-256 of the value to its metadata, unless one was stored with it.
+Task<void> add_digest(kv::FoundValue& value);
+
 /// Takes the body of a PUT or POST as it is: what was encoded must have been decoded. Problems:
-/// those of read_fields() and read_terms(), and bad_ttl.
+/// those of read_fields() and read_terms(), bad_ttl and cas_needs_strong.
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
                             const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view);

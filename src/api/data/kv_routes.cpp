@@ -23,16 +23,17 @@ void tell_timing(HttpResponse& response, const kv::Journey& journey, const Call&
   set_timing(response, journey, call.services.clock.now() - call.request.received);
 }
 
-/// Gives the value the digest that the client wants, if none was kept with it.
+}  // namespace
+
 Task<void> add_digest(kv::FoundValue& value) {
   if (find_meta(value.meta, meta_sha256).data() != nullptr) co_return;
   const std::string digest = co_await sha256(value.value);
   add_meta(value.meta, meta_sha256, digest);
 }
 
-}  // namespace
-
 Task<HttpResponse> get_value(Call call) {
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await get_strong_value(std::move(call));
   Checked<KvOrder> order = order_of(call);
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Journey journey = journey_of(call);
@@ -52,6 +53,8 @@ Task<HttpResponse> get_value(Call call) {
 }
 
 Task<HttpResponse> put_value(Call call) {
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await put_strong_value(std::move(call));
   Checked<KvOrder> order = order_of(call);
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Put& put = std::get<kv::Put>(order->operation);
@@ -73,6 +76,8 @@ Task<HttpResponse> put_value(Call call) {
 }
 
 Task<HttpResponse> delete_value(Call call) {
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await delete_strong_value(std::move(call));
   Checked<KvOrder> order = order_of(call);
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Journey journey = journey_of(call);

@@ -1,6 +1,7 @@
 #include "api/data/scan_request.hpp"
 
 #include "api/data/kv_terms.hpp"
+#include "api/http/negotiation.hpp"
 #include "api/http/text.hpp"
 
 #include <algorithm>
@@ -44,6 +45,18 @@ std::optional<Problem> read_one(const std::string& name, const std::string& valu
 }
 
 }  // namespace
+
+bool wants_lines(const HttpHead& head) {
+  return asks_for_media(joined_field(head, "Accept"), "application/x-ndjson", "application/json");
+}
+
+Checked<bool> wants_snapshot(const Call& call) {
+  bool snapshot = false;
+  for (const auto& [name, value] : call.query)
+    if (name == "snapshot")
+      if (auto problem = read_flag(name, value, snapshot)) return *std::move(problem);
+  return snapshot;
+}
 
 Checked<kv::List> read_list(const Call& call) {
   kv::List list;

@@ -11,4 +11,10 @@ namespace ouro::api {
 /// query. Problem bad_parameter names the one that is out of range.
 Checked<kv::List> read_list(const Call& call);
 
+/// The parameter `snapshot`. Problem: bad_parameter.
+Checked<bool> wants_snapshot(const Call& call);
+
+/// Whether the client prefers one stream of lines to pages.
+bool wants_lines(const HttpHead& head);
+
 }  // namespace ouro::api

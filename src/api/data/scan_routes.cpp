@@ -2,6 +2,7 @@
 #include "api/data/new_key.hpp"
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/coroutine.hpp"
@@ -14,7 +15,6 @@
 #include "api/data/kv_fields.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/location.hpp"
-#include "api/http/negotiation.hpp"
 
 namespace ouro::api {
 namespace {
@@ -105,8 +105,10 @@ class Lines final : public HttpBodySource {
   bool ended_ = false;
 };
 
-bool wants_lines(const HttpHead& head) {
-  return asks_for_media(joined_field(head, "Accept"), "application/x-ndjson", "application/json");
+std::optional<Problem> authorize_list(const Call& call, const kv::List& list) {
+  auto denied = check_range(call, Verb::list, list.bucket, list.prefix, list.start, list.end);
+  if (denied || !list.values) return denied;
+  return check_range(call, Verb::read, list.bucket, list.prefix, list.start, list.end);
 }
 
 bool has_limit(const Query& query) {
@@ -116,8 +118,13 @@ bool has_limit(const Query& query) {
 }  // namespace
 
 Task<HttpResponse> list_keys(Call call) {
+  const Checked<bool> snapshot = wants_snapshot(call);
+  if (!snapshot) co_return problem_response(snapshot.error(), call.asked);
+  if (*snapshot || is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await list_strong_keys(std::move(call));
   Checked<kv::List> list = read_list(call);
   if (!list) co_return problem_response(list.error(), call.asked);
+  if (auto denied = authorize_list(call, *list)) co_return problem_response(*denied, call.asked);
   const Services& with = call.services;
   if (wants_lines(call.request.head)) {
     HttpResponse response = new_response(200, call.asked);

@@ -5,6 +5,7 @@
 #include "api/http/json.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
+#include "base/base64.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -16,7 +17,7 @@ namespace {
 /// Values from this size on say that parts of them can be had.
 constexpr std::size_t ranges_from = 64 << 10;
 
-std::string quoted(std::string_view etag) {
+std::string quoted_etag(std::string_view etag) {
   std::string text;
   text.reserve(etag.size() + 2);
   text.append(1, '"').append(etag).append(1, '"');
@@ -41,6 +42,9 @@ Problem not_found(std::string detail) { return Problem(404, "not_found", std::mo
 void set_kept_fields(HttpResponse& response, const kv::FoundValue& value, bool in_batch = false) {
   if (value.expires != 0) response.set("Ouro-Expires", rfc3339(value.expires));
   if (value.meta.empty()) return;
+  // A batch turns this field into the member "meta_base64".
+  if (in_batch && !fits_json_object(value.meta))
+    response.set("Ouro-Meta_Base64", encode_base64(value.meta, Base64::standard));
   for (const MetaItem& item : read_meta(value.meta)) {
     if (item.is_users())
       response.set(
@@ -107,11 +111,13 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
     return unsatisfiable(value.value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
-  response.set("ETag", quoted(value.etag));
+  response.set("ETag", quoted_etag(value.etag));
   response.set("Last-Modified", last_modified(value, found));
   set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
+  if (asked.in_batch && !is_utf8(value.content_type))
+    response.set("Ouro-Content-Type-Base64", encode_base64(value.content_type, Base64::standard));
   response.set("Content-Type", std::move(value.content_type));
   set_kept_fields(response, value, asked.in_batch);
   serve(response, value, fields, asked);
@@ -144,7 +150,7 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
   for (const kv::FoundValue& value : found.values) {
     HttpResponse part;
     part.set("Content-Type", value.content_type);
-    part.set("ETag", quoted(value.etag));
+    part.set("ETag", quoted_etag(value.etag));
     part.set("Last-Modified", last_modified(value, found));
     set_kept_fields(part, value);
     body.append("--").append(boundary).append("\r\n");
@@ -202,7 +208,7 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
                                       asked);
   else
     response = new_response(written.existed ? 204 : 201, asked);
-  if (!written.etag.empty()) response.set("ETag", quoted(written.etag));
+  if (!written.etag.empty()) response.set("ETag", quoted_etag(written.etag));
   if (written.siblings > 1) response.set("Ouro-Siblings", std::to_string(written.siblings));
   set_answer_fields(response, written, written.acknowledged);
   return response;

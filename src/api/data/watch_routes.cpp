@@ -1,6 +1,7 @@
 // Following the changes of a bucket: as server-sent events, or by long polls.
 #include "api/data/watch_json.hpp"
 #include "api/data/watch_request.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -66,15 +67,21 @@ class EventStream final : public HttpBodySource {
 }  // namespace
 
 Task<HttpResponse> watch_bucket(Call call) {
+  if (is_strong_bucket(call.services, call.name.bucket))
+    co_return co_await watch_strong_bucket(std::move(call));
   Checked<WatchTerms> terms = read_watch(call);
   if (!terms) co_return problem_response(terms.error(), call.asked);
+  if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))
+    co_return problem_response(*denied, call.asked);
   const Services& with = call.services;
   kv::Outcome<std::unique_ptr<kv::Feed>> feed =
       co_await with.watcher.watch(std::move(terms->watch));
   if (!feed) co_return problem_response(problem_of(feed.error()), call.asked);
   if (terms->long_poll) {
     const std::stop_callback wake(with.shutdown, [&feed] { (*feed)->wake(); });
+    const AccessWatch access(call, [&feed] { (*feed)->wake(); });
     const kv::Changes changes = co_await (*feed)->next(with.clock.now() + terms->timeout);
+    if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);
     const kv::Outcome<std::string> cursor =
         co_await (*feed)->cursor(with.clock.now() + cursor_timeout);
     if (!cursor) co_return problem_response(problem_of(cursor.error()), call.asked);

@@ -10,7 +10,8 @@ namespace ouro::api {
 namespace {
 
 bool is_for_data(std::string_view target) {
-  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch");
+  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch") ||
+         target.starts_with("/v1/txn/");
 }
 
 }  // namespace

@@ -13,6 +13,8 @@ constexpr std::array restricted_header_table{
     RestrictedHeader{.name = "If-Match", .on_reads = true, .is_condition = true},
     RestrictedHeader{.name = "If-None-Match", .is_condition = true},
     RestrictedHeader{.name = "If-Unmodified-Since", .is_condition = true},
+    RestrictedHeader{.name = "If-Fence", .on_reads = true},
+    RestrictedHeader{.name = "Ouro-Lease"},
     RestrictedHeader{.name = "Idempotency-Key"},
     RestrictedHeader{.name = "Content-Range"},
     RestrictedHeader{.name = "Ouro-Context"},
@@ -42,8 +44,8 @@ Problem header_refusal(const Route& route, const RestrictedHeader& header) {
   if (header.is_condition && route.method != HttpMethod::get && route.path.starts_with("/v1/kv/"))
     return {400, "cas_needs_strong",
             name +
-                " is not supported on writes, because they may be concurrent: send the "
-                "Ouro-Context of your last read instead"};
+                " is not supported on writes: send If-Match to a strong bucket, or the "
+                "Ouro-Context of your last read to any other"};
   return {400, "unsupported_field",
           name + " is not supported by this request to " + std::string(route.path) +
               ", so nothing was done: send the request without it"};

@@ -11,7 +11,10 @@ namespace {
 
 Json names_of(const cluster::View& view, const std::vector<NodeId>& ids) {
   Json names = Json::array();
-  for (const NodeId id : ids) names.push_back(view.node(id)->name);
+  for (const NodeId id : ids) {
+    const cluster::Node* const node = view.node(id);
+    names.push_back(node != nullptr ? Json(node->name) : Json());
+  }
   return names;
 }
 
@@ -28,10 +31,10 @@ Json phases_of(const cluster::View& view) {
   return phases;
 }
 
-Json member(const cluster::Node& node, const Reachable& reachable) {
+Json member(const cluster::Node& node, const Reachable& reachable, bool https) {
   return {{"id", to_integer(node.id)},
           {"name", node.name},
-          {"http", "http://" + address_text(node.host, node.http_port)},
+          {"http", (https ? "https://" : "http://") + address_text(node.host, node.http_port)},
           {"peer", address_text(node.host, node.peer_port)},
           {"zone", node.zone},
           {"weight", node.weight},
@@ -45,6 +48,9 @@ Json sibling(const kv::FoundValue& value) {
   if (value.expires != 0) entry["expires"] = rfc3339(value.expires);
   for (const MetaItem& item : read_meta(value.meta))
     if (item.is_users()) entry["meta"][std::string(item.name)] = item.value;
+  if (!fits_json_object(value.meta))
+    entry["meta_base64"] = encode_base64(value.meta, Base64::standard);
+  if (!is_utf8(value.content_type)) put_bytes(entry, "content_type", value.content_type);
   put_bytes(entry, "value", value.value.view());
   return entry;
 }
@@ -99,11 +105,11 @@ std::string siblings_json(const kv::Found& found) {
 }
 
 std::string ring_json(const cluster::View& view, const cluster::State& state,
-                      const Reachable& reachable, WallTime as_of) {
+                      const Reachable& reachable, WallTime as_of, bool https) {
   Json nodes = Json::array();
   for (const cluster::Node& node : view.nodes()) {
     const std::size_t arcs = view.ring().arcs_of(node.id).size();
-    Json entry = member(node, reachable);
+    Json entry = member(node, reachable, https);
     const auto status = cluster::status(state, node.id);
     if (status) entry["status"] = cluster::name(*status);
     entry["arcs"] = arcs;
@@ -129,15 +135,24 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   const ring::Token token = ring::token_of(view.hash_seed(), name.bucket,
                                            ring::placement_part(name.key, bucket.placement));
   const ring::Arc arc = view.ring().arc_of(token);
-  const std::vector<NodeId> list = view.ring().preference_list(arc, bucket.n);
+  const cluster::StrongBucket* const sharded =
+      bucket.conflicts == cluster::Conflicts::strong ? view.strong(name.bucket) : nullptr;
+  const unsigned shard = cluster::shard_of(token, bucket.shards);
+  const std::vector<NodeId> list = sharded != nullptr ? sharded->shards.at(shard).wanted
+                                                      : view.ring().preference_list(arc, bucket.n);
   Json document{{"bucket", name.bucket}};
   put_bytes(document, "key", name.key);
   document["token"] = hex16(token);
   document["arc"] = arc;
   document["epoch"] = view.epoch();
   document["as_of"] = rfc3339(as_of);
-  document["primary"] = view.node(list.front())->name;
+  document["primary"] = names_of(view, list).at(0);
   document["preference_list"] = names_of(view, list);
+  if (sharded != nullptr) {
+    document["shard"] = shard;
+    document["fallbacks"] = Json::array();
+    return dump_json(document);
+  }
   if (view.target()) {
     const cluster::Replicas replicas = view.replicas(arc, bucket.family());
     document["phase"] = phase_name(view.phase(arc));

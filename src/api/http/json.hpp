@@ -28,7 +28,7 @@ std::string siblings_json(const kv::Found& found);
 /// The whole ring: who owns each arc, and the members; while a change runs also who will own each
 /// (`target`) and how far it has come (`phases`). `reachable` is this node's opinion.
 std::string ring_json(const cluster::View& view, const cluster::State& state,
-                      const Reachable& reachable, WallTime as_of);
+                      const Reachable& reachable, WallTime as_of, bool https = false);
 
 /// Where one key lies and who keeps it; while a change runs also who is read and written.
 std::string locate_json(const cluster::View& view, const kv::KeyName& name, WallTime as_of);

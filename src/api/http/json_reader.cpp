@@ -4,8 +4,17 @@
 
 namespace ouro::api {
 
-JsonReader::JsonReader(std::string_view body)
-    : JsonReader(nlohmann::json::parse(body, nullptr, false)) {}
+JsonReader::JsonReader(std::string_view body) {
+  try {
+    object_ = nlohmann::json::parse(body);
+  } catch (const nlohmann::json::parse_error& error) {
+    fail("the body must be a JSON object, but has a syntax error at byte " +
+         std::to_string(error.byte));
+  } catch (const nlohmann::json::out_of_range&) {
+    fail("the body has a number that is out of range");
+  }
+  if (!object_.is_object()) fail("the body must be a JSON object");
+}
 
 JsonReader::JsonReader(nlohmann::json object) : object_(std::move(object)) {
   if (!object_.is_object()) fail("the body must be a JSON object");

@@ -57,10 +57,18 @@ Problem bad_parameter(std::string detail) {
   return Problem(400, "bad_parameter", std::move(detail));
 }
 
+Problem needs_strong_bucket(std::string_view what, std::string_view bucket) {
+  return Problem(400, "cas_needs_strong",
+                 std::string(what) + " needs a bucket with conflict=strong, and " +
+                     std::string(bucket) + " is not one");
+}
+
 std::string_view title_of(unsigned status) {
   switch (status) {
     case 400:
       return "Bad Request";
+    case 401:
+      return "Unauthorized";
     case 403:
       return "Forbidden";
     case 404:

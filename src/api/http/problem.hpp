@@ -41,6 +41,9 @@ Problem problem_of(const kv::Failure& failure);
 /// 400 for a parameter of the query.
 Problem bad_parameter(std::string detail);
 
+/// 400 cas_needs_strong. `what` is the header, parameter or request that the bucket cannot serve.
+Problem needs_strong_bucket(std::string_view what, std::string_view bucket);
+
 /// "Not Found" for 404; "Error" for a status without a name here.
 std::string_view title_of(unsigned status);
 

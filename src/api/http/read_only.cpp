@@ -21,8 +21,9 @@ bool only_asks(const HttpHead& head) {
 }  // namespace
 
 HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
-  if (!closed_ || only_asks(head)) return inner_.admit(head);
-  Admission admission;
+  Admission admission = inner_.admit(head);
+  if (!closed_ || only_asks(head) || admission.refusal.status == 401) return admission;
+  admission = Admission();
   admission.refusal =
       inner_.refuse(403, "read_only",
                     "this node is read_only (ouro node config): clients look here, and change "

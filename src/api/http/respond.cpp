@@ -69,6 +69,7 @@ HttpResponse problem_response(const Problem& problem, const Asked& asked) {
   HttpResponse response = new_response(problem.status, asked);
   response.set("Content-Type", "application/problem+json");
   if (!problem.allow.empty()) response.set("Allow", problem.allow);
+  if (problem.status == 401) response.set("WWW-Authenticate", R"(Bearer realm="ouro")");
   if (problem.retry_after > 0) response.set("Retry-After", std::to_string(problem.retry_after));
   set_body(response, asked, SharedBytes(problem_json(problem, asked.request_id, asked.trace)));
   return response;

@@ -5,6 +5,8 @@
 #pragma once
 
 #include "api/http/byte_budget.hpp"
+#include "api/http/caller.hpp"
+#include "api/http/permission.hpp"
 #include "api/http/respond.hpp"
 #include "api/http/services.hpp"
 #include "api/http/unsent.hpp"
@@ -31,8 +33,9 @@ struct Call {
   kv::KeyName name;  ///< Of the path: decoded, and within the bounds of kv/request.hpp.
   Query query;       ///< Decoded; only names that the route has.
   Asked asked;
-  ByteBudget& unpacking;      ///< What packed bodies may become.
-  const Unsent& unsent;       ///< Counts the bodies of answers that may be large.
+  ByteBudget& unpacking;  ///< What packed bodies may become.
+  const Unsent& unsent;   ///< Counts the bodies of answers that may be large.
+  Caller caller;
   std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };
 
@@ -51,7 +54,10 @@ struct Action {
 struct Route {
   HttpMethod method;  ///< GET answers HEAD too.
   /// May end in "{bucket}" or "{bucket}/{key}". A key is all that follows, with its slashes.
+  /// Or in "{bucket}/" and a fixed word.
+  /// Or in "{name}" or "{id}": one segment, which is Call::name.key.
   std::string_view path;
+  Permission permission;
   Action action;
   /// Of the query, separated by spaces; others are refused. "*": any, the page reads them.
   std::string_view parameters{};
@@ -59,6 +65,8 @@ struct Route {
   /// The restricted headers (header_policy.hpp) that it takes, separated by spaces; others are
   /// refused.
   std::string_view headers{};
+  /// Unless empty, the route exists only for targets that have this query parameter.
+  std::string_view selector{};
 };
 
 /// All routes of a node.

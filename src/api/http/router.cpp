@@ -79,6 +79,8 @@ std::string_view path_of(std::string_view target) {
   return whole.substr(0, whole.find('?'));
 }
 
+bool names_entry(std::string_view shape) { return shape == "{name}" || shape == "{id}"; }
+
 std::optional<Match> match(const Route& route, std::string_view path) {
   const std::size_t fixed = std::min(route.path.find('{'), route.path.size());
   if (!path.starts_with(route.path.substr(0, fixed))) return std::nullopt;
@@ -88,14 +90,27 @@ std::optional<Match> match(const Route& route, std::string_view path) {
   if (shape == "{bucket}/{key}" && slash != rest.npos)
     return Match{&route, rest.substr(0, slash), rest.substr(slash + 1)};
   if (shape == "{bucket}" && slash == rest.npos && !rest.empty()) return Match{&route, rest, {}};
+  if (slash != rest.npos && shape.starts_with("{bucket}/") &&
+      shape.substr(shape.find('/')) == rest.substr(slash))
+    return Match{&route, rest.substr(0, slash), {}};
+  if (names_entry(shape) && slash == rest.npos && !rest.empty()) return Match{&route, {}, rest};
   if (shape.empty() && rest.empty()) return Match{&route, {}, {}};
   return std::nullopt;
 }
 
-Problem method_not_allowed(std::string_view path) {
+bool is_selected(const Route& route, std::string_view target) {
+  if (route.selector.empty()) return true;
+  const Result<Target> parsed = parse_target(origin_form(target));
+  return parsed && std::ranges::any_of(parsed->query, [&route](const auto& parameter) {
+           return parameter.first == route.selector;
+         });
+}
+
+Problem method_not_allowed(std::string_view target) {
+  const std::string_view path = path_of(target);
   std::string methods;
   for (const Route& route : routes())
-    if (match(route, path))
+    if (match(route, path) && is_selected(route, target))
       methods.append(methods.empty() ? "" : ", ").append(name_of(route.method));
   Problem problem(405, "method_not_allowed", shown(path) + " has the methods " + methods + " only");
   problem.allow = std::move(methods);
@@ -125,13 +140,30 @@ std::optional<Problem> problem_with_key(const std::string& key) {
                      std::to_string(kv::key_size_max) + " are allowed");
 }
 
-Checked<kv::KeyName> decode_name(const Match& match) {
+/// Removes the parameter `key` from the query of a route that names a key, and returns its value.
+/// Browsers and proxies resolve "." and ".." in a path, even encoded, but not in a query.
+Checked<std::optional<std::string>> take_query_key(const Match& match, Query& query) {
+  const auto is_key = [](const auto& parameter) { return parameter.first == "key"; };
+  const auto found = std::ranges::find_if(query, is_key);
+  if (found == query.end() || !match.route->path.ends_with("{key}"))
+    return std::optional<std::string>();
+  if (!match.key.empty() || std::ranges::count_if(query, is_key) > 1)
+    return bad_parameter("the key is given twice: name it either in the path or with key=");
+  std::optional<std::string> key = std::move(found->second);
+  query.erase(found);
+  return key;
+}
+
+Checked<kv::KeyName> decode_name(const Match& match, std::optional<std::string> query_key) {
   Result<std::string> bucket = percent_decode(match.bucket);
   if (!bucket) return bad_target(bucket.error().message);
+  // No bucket name contains '~', so these spellings of the dot segments are unambiguous.
+  if (*bucket == "~." || *bucket == "~..") bucket->erase(0, 1);
   if (auto problem = problem_with_bucket(*bucket)) return *std::move(problem);
   if (!match.route->path.ends_with("{key}")) return kv::KeyName{*std::move(bucket), {}};
   Result<std::string> key = percent_decode(match.key);
   if (!key) return bad_target(key.error().message);
+  if (query_key) *key = *std::move(query_key);
   if (auto problem = problem_with_key(*key)) return *std::move(problem);
   return kv::KeyName{*std::move(bucket), *std::move(key)};
 }
@@ -169,11 +201,11 @@ Checked<Match> find_route(HttpMethod method, std::string_view target) {
   bool exists = false;
   for (const Route& route : routes()) {
     const std::optional<Match> found = match(route, path);
-    if (!found) continue;
+    if (!found || !is_selected(route, target)) continue;
     if (answers(route, method)) return *found;
     exists = true;
   }
-  return exists ? method_not_allowed(path) : no_such_route(path);
+  return exists ? method_not_allowed(target) : no_such_route(path);
 }
 
 Match match_known(const Route& route, std::string_view target) {
@@ -183,17 +215,25 @@ Match match_known(const Route& route, std::string_view target) {
 const Route* route_of(HttpMethod method, std::string_view target) {
   const std::string_view path = path_of(target);
   for (const Route& route : routes())
-    if (answers(route, method) && match(route, path)) return &route;
+    if (answers(route, method) && match(route, path) && is_selected(route, target)) return &route;
   return nullptr;
 }
 
 Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
   Result<Target> parsed = parse_target(origin_form(target), plus);
   if (!parsed) return bad_target(parsed.error().message);
+  Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);
+  if (!query_key) return query_key.error();
   if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
   Named named{{}, std::move(parsed->query)};
   if (match.route->path.find('{') == std::string_view::npos) return named;
-  Checked<kv::KeyName> name = decode_name(match);
+  if (names_entry(match.route->path.substr(match.route->path.find('{')))) {
+    Result<std::string> entry = percent_decode(match.key);
+    if (!entry) return bad_target(entry.error().message);
+    named.name.key = *std::move(entry);
+    return named;
+  }
+  Checked<kv::KeyName> name = decode_name(match, *std::move(query_key));
   if (!name) return name.error();
   named.name = *std::move(name);
   return named;

@@ -27,6 +27,41 @@ Task<HttpResponse> run_batch(Call call);
 // watch_routes.cpp
 Task<HttpResponse> watch_bucket(Call call);
 
+// backup/backup_routes.cpp
+HttpResponse get_backup_info(const Call& call);
+Task<HttpResponse> get_backup_buckets(Call call);
+Task<HttpResponse> get_backup_bucket(Call call);
+Task<HttpResponse> get_backup_records(Call call);
+Task<HttpResponse> post_backup_records(Call call);
+
+// strong/strong_call.cpp: whether the routes above pass a call on to those below.
+bool is_strong_bucket(const Services& services, std::string_view bucket);
+
+// strong/key_routes.cpp
+Task<HttpResponse> get_strong_value(Call call);
+Task<HttpResponse> put_strong_value(Call call);
+Task<HttpResponse> delete_strong_value(Call call);
+Task<HttpResponse> add_to_number(Call call);
+Task<HttpResponse> run_txn(Call call);
+
+// strong/list_routes.cpp, strong/change_routes.cpp
+Task<HttpResponse> list_strong_keys(Call call);
+Task<HttpResponse> watch_strong_bucket(Call call);
+
+// strong/lock_routes.cpp
+Task<HttpResponse> grant_lease(Call call);
+Task<HttpResponse> renew_lease(Call call);
+Task<HttpResponse> get_lease(Call call);
+Task<HttpResponse> revoke_lease(Call call);
+Task<HttpResponse> acquire_lock(Call call);
+Task<HttpResponse> release_lock(Call call);
+Task<HttpResponse> get_lock(Call call);
+Task<HttpResponse> list_locks(Call call);
+
+// strong/shard_routes.cpp
+Task<HttpResponse> get_shards(Call call);
+Task<HttpResponse> recover_shards(Call call);
+
 // ring_routes.cpp
 HttpResponse get_ring(const Call& call);
 HttpResponse get_place(const Call& call);

@@ -5,6 +5,7 @@
 #include "base/random.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/coordinator/together.hpp"
 #include "kv/feed/watcher.hpp"
@@ -22,6 +23,11 @@
 #include <stop_token>
 #include <string>
 #include <vector>
+
+namespace ouro::strong {
+class Admin;
+class Service;
+}  // namespace ouro::strong
 
 namespace ouro::api {
 
@@ -64,6 +70,9 @@ struct Services {
   kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};
+  kv::BackupSource* backup = nullptr;
+  strong::Service* strong = nullptr;
+  strong::Admin* strong_admin = nullptr;
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

@@ -1,6 +1,8 @@
 #include "api/http/value_meta.hpp"
 
 #include <algorithm>
+#include <set>
+#include "api/http/text.hpp"
 #include "base/coding.hpp"
 #include "runtime/url.hpp"
 
@@ -45,6 +47,24 @@ std::vector<MetaItem> read_meta(std::string_view meta) {
     items.push_back({name, value});
   }
   return items;
+}
+
+bool is_well_formed_meta(std::string_view meta) {
+  Reader reader(meta);
+  while (reader.ok() && !reader.rest().empty()) {
+    if (reader.sized().empty()) return false;
+    reader.sized();
+  }
+  return reader.ok();
+}
+
+bool fits_json_object(std::string_view meta) {
+  std::set<std::string_view> names;
+  const auto is_upper = [](char c) { return c >= 'A' && c <= 'Z'; };
+  return std::ranges::all_of(read_meta(meta), [&](const MetaItem& item) {
+    return is_meta_name(item.name) && std::ranges::none_of(item.name, is_upper) &&
+           is_utf8(item.value) && names.insert(item.name).second;
+  });
 }
 
 std::string_view find_meta(std::string_view meta, std::string_view name) {

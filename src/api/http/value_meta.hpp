@@ -33,6 +33,15 @@ void add_meta(std::string& meta, std::string_view name, std::string_view value);
 /// The items, in the order they were added: views of `meta`. Bytes that are damaged end the list.
 std::vector<MetaItem> read_meta(std::string_view meta);
 
+/// Whether `meta` is a sequence of items with names, and nothing else.
+bool is_well_formed_meta(std::string_view meta);
+
+/// Whether writing the user's items back as a JSON object gives the same `meta`.
+bool fits_json_object(std::string_view meta);
+
+/// Names the field by which a batch passes `meta` verbatim. No HTTP header can have this name.
+constexpr std::string_view raw_meta_field = ":meta";
+
 /// The value of the first item of that name; null data if there is none.
 std::string_view find_meta(std::string_view meta, std::string_view name);
 

@@ -1,5 +1,6 @@
 // `ouro bench`: how fast does this cluster serve?
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
@@ -30,10 +31,10 @@ struct BenchArguments {
   bool uniform = false, no_load = false;
 };
 
-client::LoadOptions options_of(const BenchArguments& arguments,
-                               std::vector<client::Endpoint> nodes) {
+client::LoadOptions options_of(const BenchArguments& arguments, const Connection& connection) {
   client::LoadOptions options;
-  options.nodes = std::move(nodes);
+  options.nodes = connection.nodes;
+  options.credentials = connection.credentials;
   options.connections = arguments.connections;
   options.duration = std::chrono::seconds(arguments.seconds);
   options.warm_up = options.duration / 10;
@@ -41,9 +42,11 @@ client::LoadOptions options_of(const BenchArguments& arguments,
   return options;
 }
 
-client::SessionMaker sessions_of(const BenchArguments& arguments, const client::Endpoint& node) {
+client::SessionMaker sessions_of(const BenchArguments& arguments, const Connection& connection) {
   client::HttpSessionOptions session;
-  session.host = node.url().substr(std::string("http://").size());
+  const std::string url = connection.nodes.front().url();
+  session.host = url.substr(url.find("//") + 2);
+  session.token = connection.credentials.token;
   session.bucket = arguments.bucket;
   session.query = arguments.query;
   session.value.assign(arguments.value_size, 'v');
@@ -157,14 +160,22 @@ std::string compared(const Json& now, const std::string& file) {
   return text + "\n";
 }
 
+/// Reads one key, so that wrong credentials give one clear error instead of a run of failures.
+int check_access(const BenchArguments& arguments, const Connection& connection) {
+  client::Client client(connection.nodes, connection.credentials);
+  const Result<client::Answer> answer = client.get(arguments.bucket, client::load_key(0), {});
+  const int code = exit_code_of(answer, false);
+  const bool only_writes = arguments.mix == "w" && answer && answer->status == 403;
+  const bool stops = (code == denied && !only_writes) || code == wrong_usage;
+  return stops ? tell_failure(answer, false) : done;
+}
+
 int bench(const BenchArguments& arguments) {
-  const auto nodes = client::parse_endpoints(arguments.reach.nodes);
-  if (!nodes) {
-    say_error(nodes.error().message, "");
-    return wrong_usage;
-  }
-  const client::SessionMaker sessions = sessions_of(arguments, nodes->front());
-  client::LoadOptions options = options_of(arguments, *nodes);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  if (const int code = check_access(arguments, *connection); code != done) return code;
+  const client::SessionMaker sessions = sessions_of(arguments, *connection);
+  client::LoadOptions options = options_of(arguments, *connection);
   if (!arguments.no_load)
     if (const int code = fill(arguments, options, sessions); code != done) return code;
   client::Mix mix = *client::mix_named(arguments.mix);

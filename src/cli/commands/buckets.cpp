@@ -1,5 +1,6 @@
 // `ouro bucket`: how buckets keep their keys.
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/strong_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -142,6 +143,10 @@ int set_bucket(const BucketArguments& arguments) {
     return tell_failure(Error{ErrorCode::corruption, "no answer of a node"}, false);
   for (const char* const told : {"name", "configured", "change", "warnings", "as_of", "epoch"})
     properties.erase(told);
+  if (changes.contains("conflict") && changes.at("conflict") == "strong")
+    for (const char* const eventual :
+         {"r", "w", "pr", "pw", "durability", "sloppy", "require_context", "siblings_max"})
+      properties.erase(eventual);
   properties.update(changes);
   if (arguments.dry_run) {
     fmt::print("{}", arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));
@@ -238,8 +243,9 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "set", "Create or update a bucket; omitted properties are unchanged",
       "  ouro bucket set sessions ttl=3600 conflict=lww durability=os\n"
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
-      "Properties: n r w pr pw conflict (siblings, lww) durability (disk, os, memory)\n"
-      "  sloppy require_context watch ttl siblings_max value_max placement");
+      "  ouro bucket set bank conflict=strong shards=8\n"
+      "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
+      "  sloppy require_context watch ttl siblings_max value_max placement shards");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   on_chosen(set, chosen, [arguments] { return set_bucket(*arguments); });
@@ -254,6 +260,7 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   drop.add_flag("--dry-run", arguments->dry_run,
                 "Check whether the bucket can be dropped, without dropping it");
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
+  add_shard_commands(group, chosen);
 }
 
 }  // namespace ouro::cli

@@ -54,14 +54,15 @@ std::string hint_for(const client::Answer& answer) {
   if (answer.code == "stale") return "review the current plan with ouro cluster plan";
   if (answer.code == "busy") return "check the running change with ouro cluster status";
   if (answer.code == "no_leader") return "check the nodes with ouro cluster status, then retry";
-  return "";
+  return access_hint(answer);
 }
 
 int fail(const Result<client::Answer>& answer, bool writes) {
   const int code = exit_code_of(answer, writes);
   if (!answer)
-    say_error(answer.error().message,
-              code == indeterminate ? "the outcome is unknown: check ouro cluster status" : "");
+    say_error(answer.error().message, code == indeterminate
+                                          ? "the outcome is unknown: check ouro cluster status"
+                                          : access_hint(answer));
   else
     say_error(
         answer->detail.empty() ? "the node returned an error without details" : answer->detail,
@@ -252,24 +253,26 @@ ClusterRequest request_of(const ClusterCommand& command) {
   }
 }
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node) {
-  std::string line = "curl -sS";
+std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
+                      std::string curl) {
+  std::string line = std::move(curl);
   if (request.posts())
     line += " -H 'Content-Type: application/json' --data-binary " + shell_quoted(request.body);
-  return line + " " + shell_quoted(node.url() + request.target);
+  return line + " " + curl_url(node, request.target);
 }
 
 int run_cluster_command(const ClusterCommand& command) {
-  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(command.nodes);
-  if (!nodes) {
-    say_error(nodes.error().message, "");
+  const Result<Connection> connection = connect(command.nodes, command.connection);
+  if (!connection) {
+    say_error(connection.error().message, "");
     return wrong_usage;
   }
   if (command.curl) {
-    fmt::print("{}\n", curl_line(request_of(command), nodes->front()));
+    fmt::print("{}\n", curl_line(request_of(command), connection->nodes.front(),
+                                 curl_command(*connection)));
     return done;
   }
-  client::Client client(*std::move(nodes));
+  client::Client client(connection->nodes, connection->credentials);
   return run(command, client);
 }
 

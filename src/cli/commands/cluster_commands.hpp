@@ -20,6 +20,7 @@ struct ClusterRequest {
 };
 ClusterRequest request_of(const ClusterCommand& command);
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node);
+std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
+                      std::string curl = "curl -sS");
 
 }  // namespace ouro::cli

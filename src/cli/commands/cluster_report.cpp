@@ -267,11 +267,12 @@ Result<std::string> joiners_text(std::string_view json) try {
   std::string text = joins.empty() ? "no node waits to join\n" : action_lines(joins);
   const Json& members = cluster.at("members");
   if (members.empty()) return not_understood();
-  return text + fmt::format(
-                    "\nTo add a node, on its machine: ouro serve --join {} --data-dir DIR\n"
-                    "(with --bind ITS-ADDRESS --insecure if that is another machine)\n"
-                    "Then: ouro cluster plan\n",
-                    members.front().at("peer").get<std::string>());
+  return text +
+         fmt::format(
+             "\nTo add a node, on its machine: ouro serve --join {} --data-dir DIR\n"
+             "(on another machine: with --bind ITS-ADDRESS, and --security-dir or --insecure)\n"
+             "Then: ouro cluster plan\n",
+             members.front().at("peer").get<std::string>());
 } catch (const Json::exception&) {
   return not_understood();
 }

@@ -16,7 +16,7 @@ namespace ouro::cli {
 
 constexpr std::string_view exit_codes =
     "0 ok, 1 failed, 2 wrong usage, 3 not found, 4 conflict, 5 unavailable, 6 the outcome of a "
-    "write is not known";
+    "write is not known, 7 access denied";
 
 struct OptionDoc {
   std::vector<std::string> names;  ///< "-f", "--follow"; of an argument one, such as "BUCKET".

@@ -31,11 +31,26 @@ void on_chosen(CLI::App& command, Chosen& chosen, Action run) {
   command.callback([&chosen, run = std::move(run)] { chosen.action = run; });
 }
 
-void add_node(CLI::App& command, Reach& reach) {
-  reach.nodes = node_by_default();
-  command.add_option("--node", reach.nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
+void add_connection(CLI::App& command, std::string& nodes, ConnectionFlags& flags) {
+  nodes = node_by_default();
+  command.add_option("--node", nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
       ->type_name("URL|HOST:PORT")
+      ->each([&flags](const std::string&) { flags.node_given = true; })
       ->capture_default_str();
+  const auto add_file = [&command](const char* name, std::string& path, const char* help) {
+    command.add_option(name, path, help)->type_name("FILE");
+  };
+  add_file("--ca-file", flags.ca_file, "Trust only the CAs in this file (also OURO_CA_FILE)");
+  add_file("--token-file", flags.token_file,
+           "Authenticate with the token in this file (also OURO_TOKEN, OURO_TOKEN_FILE)");
+  add_file("--client-cert-file", flags.cert_file,
+           "Authenticate with this certificate (also OURO_CLIENT_CERT_FILE)");
+  add_file("--client-key-file", flags.key_file,
+           "Private key of that certificate (also OURO_CLIENT_KEY_FILE)");
+}
+
+void add_node(CLI::App& command, Reach& reach) {
+  add_connection(command, reach.nodes, reach.connection);
 }
 
 void add_nodes(CLI::App& command, Reach& reach) {
@@ -70,19 +85,19 @@ Request Request::post(std::string target, const Json& document) {
   return {"POST", std::move(target), document.dump(), {{"Content-Type", "application/json"}}};
 }
 
-std::string curl_line(const Request& request, const client::Endpoint& node) {
-  std::string line = "curl -sS";
+std::string curl_line(const Request& request, const Connection& connection) {
+  std::string line = curl_command(connection);
   if (writes(request)) line += " -X " + request.method;
   for (const auto& [name, value] : request.fields)
     line += " -H " + shell_quoted(name + ": " + value);
   if (!request.body.empty()) line += " --data-binary " + shell_quoted(request.body);
-  return line + " " + shell_quoted(node.url() + request.target);
+  return line + " " + curl_url(connection.nodes.front(), request.target);
 }
 
 Result<client::Client> client_for(const Reach& reach) {
-  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(reach.nodes);
-  if (!nodes) return nodes.error();
-  return client::Client(*std::move(nodes));
+  const Result<Connection> connection = connect(reach.nodes, reach.connection);
+  if (!connection) return connection.error();
+  return client::Client(connection->nodes, connection->credentials);
 }
 
 Result<client::Answer> ask(client::Client& client, const Reach& reach, const Request& request) {
@@ -93,7 +108,7 @@ Result<client::Answer> ask(client::Client& client, const Reach& reach, const Req
 
 int tell_failure(const Result<client::Answer>& answer, bool writes) {
   const int code = exit_code_of(answer, writes);
-  std::string hint;
+  std::string hint = access_hint(answer);
   if (code == indeterminate)
     hint = "the outcome is unknown: check the current state before retrying";
   if (!answer)
@@ -108,13 +123,13 @@ int tell_failure(const Result<client::Answer>& answer, bool writes) {
 }
 
 int ask_and_print(const Reach& reach, const Request& request, const Render& render) {
-  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(reach.nodes);
-  if (!nodes) return tell_failure(nodes.error(), false);
+  const Result<Connection> connection = connect(reach.nodes, reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
   if (reach.curl) {
-    fmt::print("{}\n", curl_line(request, nodes->front()));
+    fmt::print("{}\n", curl_line(request, *connection));
     return done;
   }
-  client::Client client(*std::move(nodes));
+  client::Client client(connection->nodes, connection->credentials);
   const Result<client::Answer> answer = ask(client, reach, request);
   if (!answer || !answer->ok()) return tell_failure(answer, writes(request));
   if (reach.json) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "cli/connection.hpp"
 #include "client/client.hpp"
 
 #include <CLI/CLI.hpp>
@@ -41,7 +42,10 @@ struct Reach {
   unsigned timeout_ms = 10000;
   bool json = false;
   bool curl = false;
+  ConnectionFlags connection{};
 };
+/// --node, and the flags for TLS and authentication.
+void add_connection(CLI::App& command, std::string& nodes, ConnectionFlags& flags);
 /// --node, --timeout, --json, --curl.
 void add_reach(CLI::App& command, Reach& reach);
 /// The same without --json and --curl.
@@ -63,7 +67,7 @@ struct Request {
   static Request post(std::string target, const Json& document);
 };
 
-std::string curl_line(const Request& request, const client::Endpoint& node);
+std::string curl_line(const Request& request, const Connection& connection);
 
 /// The client for the nodes of --node. Error invalid_argument.
 Result<client::Client> client_for(const Reach& reach);
@@ -99,6 +103,7 @@ void add_edit(CLI::App& app, Chosen& chosen);
 void add_inspection(CLI::App& app, Chosen& chosen);
 void add_operations(CLI::App& app, Chosen& chosen);
 void add_scans(CLI::App& app, Chosen& chosen);
+void add_security(CLI::App& app, Chosen& chosen);
 void add_shell(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
 void add_watch(CLI::App& app, Chosen& chosen);

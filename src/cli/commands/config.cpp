@@ -31,7 +31,7 @@ int show(const ConfigArguments& arguments) {
   std::vector<std::vector<std::string>> rows{{"SETTING", "VALUE"}};
   if (arguments.origin) rows.front().emplace_back("FROM");
   for (const Setting& setting : settings()) {
-    const std::string value = setting.show(*config);
+    const std::string value = displayed(setting, setting.show(*config));
     rows.push_back({std::string(setting.name), value.empty() ? "-" : value});
     const auto origin = config->origins.find(setting.name);
     if (arguments.origin)
@@ -61,7 +61,9 @@ std::string reload_table(const Json& document) {
     for (const Json& name : node.value("restart", Json::array()))
       rows.push_back(
           {name.get<std::string>(), "differs, and changes when the node is started again"});
-    if (node.contains("error")) rows.push_back({"-", "refused", "all stays as it was"});
+    // Settings may have been applied although the master keys were not reloaded.
+    if (node.contains("error") && rows.empty())
+      rows.push_back({"-", "refused", "all stays as it was"});
     if (rows.empty()) rows.push_back({"-", "nothing has changed"});
     return rows;
   });

@@ -1,5 +1,8 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
+#include "cli/commands/access_commands.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/encryption_commands.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -34,13 +37,31 @@ struct DoctorArguments {
   bool with_keys = false;
 };
 
+void look_at_encryption(client::Client& client, const Reach& reach, Findings& findings) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/encryption"});
+  if (!answer || !answer->ok()) return;  // an older node has no such route
+  for (const EncryptionFinding& found :
+       encryption_findings(Json::parse(answer->body, nullptr, false)))
+    findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
+}
+
+void look_at_access(client::Client& client, const Reach& reach, Findings& findings) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/auth/status"});
+  if (!answer || !answer->ok()) return;  // an older node has no such route
+  for (const AccessFinding& found : access_findings(Json::parse(answer->body, nullptr, false)))
+    findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
+}
+
 /// What the cluster itself advises.
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
   if (!answer || !answer->ok()) {
-    findings.push_back({Grade::problem,
-                        "no node answers: " + (answer ? answer->detail : answer.error().message),
-                        "start a node, or pass --node to connect to another"});
+    const std::string why = answer ? answer->detail : answer.error().message;
+    if (const std::string hint = access_hint(answer); !hint.empty())
+      findings.push_back({Grade::problem, "no access to the cluster: " + why, hint});
+    else
+      findings.push_back({Grade::problem, "no node answers: " + why,
+                          "start a node, or pass --node to connect to another"});
     return;
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
@@ -52,6 +73,8 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     findings.push_back(
         {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
          advice.value("text", ""), advice.value("fix", "")});
+  look_at_access(client, reach, findings);
+  look_at_encryption(client, reach, findings);
 }
 
 void look_at_limits(Findings& findings) {
@@ -129,6 +152,8 @@ int bundle(const DoctorArguments& arguments) {
   std::size_t answered = 0;
   for (const std::string& target : targets) {
     const Result<client::Answer> answer = ask(*client, arguments.reach, {"GET", target});
+    if (target == targets.front() && exit_code_of(answer, false) == denied)
+      return tell_failure(answer, false);
     std::string name = "ouro-debug" + target + (target == "/metrics" ? ".txt" : ".json");
     answered += answer && answer->ok() ? 1 : 0;
     append_to_tar(archive, name, answer ? answer->body : answer.error().message);

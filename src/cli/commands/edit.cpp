@@ -1,18 +1,24 @@
-// Changing a value by hand: edit and resolve.
-#include "base/base64.hpp"
+// Changing a value by hand: edit and resolve. Both keep its content type, metadata and expiry.
+#include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/interchange/batch_client.hpp"
+#include "cli/interchange/batch_operation.hpp"
+#include "cli/interchange/export_line.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
-#include <fstream>
-#include <iterator>
 #include <optional>
+#include <set>
 
 namespace ouro::cli {
 namespace {
@@ -25,118 +31,220 @@ struct EditArguments {
   std::optional<unsigned> take;
 };
 
-client::Options options_of(const EditArguments& arguments) {
-  client::Options options;
-  options.timeout = std::chrono::milliseconds(arguments.reach.timeout_ms);
-  return options;
-}
-
-/// What the user's editor makes of a text; nothing if the editor failed. Editors end the last line:
-/// a text that did not have that does not get it.
-std::optional<std::string> edited(const std::string& text) {
-  char name[] = "/tmp/ouro-edit-XXXXXX";
-  const int file = ::mkstemp(name);  // readable for this user only
-  if (file < 0) return std::nullopt;
-  const bool written = ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  ::close(file);
-  std::string editor = environment("VISUAL");
-  if (editor.empty()) editor = environment("EDITOR");
-  if (editor.empty()) editor = "vi";
-  const bool left_well = written && std::system((editor + " " + name).c_str()) == 0;
-  std::ifstream in(name, std::ios::binary);
-  std::string result((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
-  std::remove(name);
-  if (!left_well) return std::nullopt;
-  if (!text.ends_with('\n') && result.ends_with('\n')) result.pop_back();
-  return result;
-}
-
-int store(client::Client& client, const EditArguments& arguments, const client::Answer& seen,
-          std::string value, const std::string& content_type) {
-  client::Options options = options_of(arguments);
-  if (!seen.context.empty()) options.context = seen.context;
-  if (!content_type.empty()) options.content_type = content_type;
-  const Result<client::Answer> answer =
-      client.put(arguments.bucket, arguments.key, std::move(value), options);
-  if (!answer || !answer->ok()) return tell_failure(answer, true);
-  say("stored");
-  return done;
-}
-
-int edit(const EditArguments& arguments) {
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  const Result<client::Answer> found =
-      client->get(arguments.bucket, arguments.key, options_of(arguments));
-  if (found && found->status == 300) {
-    say_error("the key has concurrent values",
-              fmt::format("choose or merge them first: ouro resolve {} {}", arguments.bucket,
-                          arguments.key));
-    return conflict;
+/// A text in the user's editor. Its file is removed with the object, unless keep() was called.
+class Draft {
+ public:
+  Draft() = default;
+  ~Draft() {
+    if (!path_.empty()) std::remove(path_.c_str());
   }
-  const bool absent = found && found->status == 404;
-  if (!absent && (!found || !found->ok())) return tell_failure(found, false);
-  const std::string before = absent ? std::string() : found->body;
-  std::optional<std::string> after = edited(before);
+  Draft(const Draft&) = delete;
+  Draft& operator=(const Draft&) = delete;
+
+  /// The edited text, or nothing if the editor failed. Editors end the last line; a text that did
+  /// not end with a line feed does not get one.
+  std::optional<std::string> edit(const std::string& text) {
+    std::string name = "/tmp/ouro-edit-XXXXXX";
+    const int file = ::mkstemp(name.data());  // readable for this user only
+    if (file < 0) return std::nullopt;
+    path_ = name;
+    const bool written =
+        ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size());
+    ::close(file);
+    std::string editor = environment("VISUAL");
+    if (editor.empty()) editor = environment("EDITOR");
+    if (editor.empty()) editor = "vi";
+    if (!written || std::system((editor + " " + path_).c_str()) != 0) return std::nullopt;
+    Result<std::string> result = read_user_file(path_);
+    if (!result) return std::nullopt;
+    if (!text.ends_with('\n') && result->ends_with('\n')) result->pop_back();
+    return *std::move(result);
+  }
+
+  void keep() { say("your text is saved in " + std::exchange(path_, "")); }
+
+ private:
+  std::string path_;
+};
+
+/// Reads a key, and writes a value in place of what the read returned.
+class KeyRevision {
+ public:
+  KeyRevision(client::Client& client, const EditArguments& arguments)
+      : client_(client), arguments_(arguments), batches_(client, arguments.reach) {}
+
+  /// Returns an exit code. A key that does not exist has no values.
+  int read(bool may_be_absent) {
+    std::optional<Json> result =
+        batches_.run_one(get_operation(arguments_.bucket, arguments_.key), false);
+    if (!result) return batches_.exit_code();
+    found_ = *std::move(result);
+    const client::Answer answer = answer_of_result(found_);
+    if (answer.status == 404 && may_be_absent) return done;
+    if (answer.status != 200 && answer.status != 300) return tell_failure(answer, false);
+    Result<std::vector<StoredValue>> values = stored_values(found_);
+    if (!values) return tell_failure(values.error(), false);
+    values_ = *std::move(values);
+    return done;
+  }
+
+  const std::vector<StoredValue>& values() const { return values_; }
+  std::string modified(std::size_t sibling) const {
+    return found_.at("values").at(sibling).value("last_modified", "");
+  }
+
+  /// Returns an exit code.
+  int write(const StoredValue& value) {
+    if (has_expired(value, unix_time_ms())) {
+      say_error("the value has expired in the meantime, so nothing was stored", "");
+      return conflict;
+    }
+    // Only strong buckets respond without a context.
+    const int code = found_.contains("context") ? write_with_context(value) : write_if_same(value);
+    if (code == done) say("stored");
+    return code;
+  }
+
+ private:
+  int write_with_context(const StoredValue& value) {
+    const std::string context = found_.at("context"), once = new_idempotency_key();
+    const std::optional<Json> result = batches_.run_one(
+        put_operation({arguments_.bucket, arguments_.key, context, once, unix_time_ms()}, value),
+        true);
+    if (!result) return batches_.exit_code();
+    const client::Answer answer = answer_of_result(*result);
+    if (!answer.ok()) return tell_failure(answer, true);
+    if (result->contains("siblings"))
+      say("warning: the key was written concurrently and now has siblings; see ouro resolve");
+    return done;
+  }
+
+  int write_if_same(const StoredValue& value) {
+    Request request{"PUT", client::key_target(arguments_.bucket, arguments_.key, {}), value.bytes};
+    auto& fields = request.fields;
+    if (values_.empty())
+      fields.emplace_back("If-None-Match", "*");
+    else
+      fields.emplace_back("If-Match", '"' + found_.value("etag", "") + '"');
+    if (found_.contains("lease")) fields.emplace_back("Ouro-Lease", found_.value("lease", ""));
+    if (!value.content_type.empty()) fields.emplace_back("Content-Type", value.content_type);
+    if (const std::optional<std::uint64_t> ttl = ttl_to_write(value, unix_time_ms()))
+      fields.emplace_back("Ouro-TTL", std::to_string(*ttl));
+    for (const api::MetaItem& item : api::read_meta(value.meta))
+      fields.emplace_back("Ouro-Meta-" + std::string(item.name), item.value);
+    for (const auto& [name, text] : fields) {
+      const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
+      if (api::trimmed(text) == text && std::ranges::none_of(text, is_control)) continue;
+      say_error(escaped(name) + " cannot be sent unchanged as a header, so nothing was stored",
+                "change this key with ouro txn");
+      return failed;
+    }
+    const Result<client::Answer> answer = ask(client_, arguments_.reach, request);
+    if (answer && answer->code == "precondition_failed") {
+      say_error("the key was changed while you edited it, so nothing was stored", "edit it again");
+      return conflict;
+    }
+    return answer && answer->ok() ? done : tell_failure(answer, true);
+  }
+
+  client::Client& client_;
+  const EditArguments& arguments_;
+  BatchClient batches_;
+  Json found_;
+  std::vector<StoredValue> values_;
+};
+
+/// The user's metadata of all values, where the newest value that has a name supplies it. Stored
+/// digests are left out, because they describe the old bytes.
+std::string merged_user_meta(const std::vector<StoredValue>& values) {
+  std::string meta;
+  std::set<std::string_view> newer;
+  for (const StoredValue& value : values) {
+    const std::vector<api::MetaItem> items = api::read_meta(value.meta);
+    for (const api::MetaItem& item : items)
+      if (item.is_users() && !newer.contains(item.name)) api::add_meta(meta, item.name, item.value);
+    for (const api::MetaItem& item : items) newer.insert(item.name);
+  }
+  return meta;
+}
+
+/// All values as one text, which lives as long as the longest-lived of them.
+StoredValue joined_values(const std::vector<StoredValue>& values) {
+  if (values.empty()) return {};
+  StoredValue joined = values.front();
+  joined.meta = merged_user_meta(values);
+  for (std::size_t i = 1; i < values.size(); ++i) {
+    joined.bytes.append(1, '\n').append(values[i].bytes);
+    if (joined.expires_ms && (!values[i].expires_ms || values[i].expires_ms > joined.expires_ms))
+      joined.expires_ms = values[i].expires_ms;
+  }
+  return joined;
+}
+
+int edit_and_write(KeyRevision& revision, int code_if_unchanged) {
+  StoredValue value = joined_values(revision.values());
+  Draft draft;
+  std::optional<std::string> after = draft.edit(value.bytes);
   if (!after) {
     say_error("the editor failed, so nothing was stored",
               "set VISUAL or EDITOR to use another editor");
     return failed;
   }
-  if (*after == before) {
+  if (*after == value.bytes) {
     say("nothing was changed");
-    return done;
+    return code_if_unchanged;
   }
-  return store(*client, arguments, *found, std::move(*after), absent ? "" : found->content_type);
+  value.bytes = *std::move(after);
+  const int code = revision.write(value);
+  if (code != done) draft.keep();
+  return code;
 }
 
-std::string value_of(const Json& sibling) {
-  if (sibling.contains("value")) return sibling.at("value");
-  const Result<std::string> bytes =
-      decode_base64(sibling.value("value_base64", ""), Base64::standard);
-  return bytes ? *bytes : std::string();
+int edit(const EditArguments& arguments) {
+  Result<client::Client> client = client_for(arguments.reach);
+  if (!client) return tell_failure(client.error(), false);
+  KeyRevision revision(*client, arguments);
+  if (const int code = revision.read(true); code != done) return code;
+  if (revision.values().size() <= 1) return edit_and_write(revision, done);
+  say_error("the key has concurrent values",
+            fmt::format("choose or merge them first: ouro resolve {} {}", arguments.bucket,
+                        escaped(shell_quoted(arguments.key))));
+  return conflict;
 }
 
-int choose(const EditArguments& arguments, const Json& values) {
+/// The number of the value to keep; 0 for none, and -1 to merge them.
+std::int64_t choose(const EditArguments& arguments, const KeyRevision& revision) {
+  const std::vector<StoredValue>& values = revision.values();
   for (std::size_t i = 0; i < values.size(); ++i)
-    fmt::print(stderr, "{}  {}  {}\n{}\n\n", i + 1, values[i].value("last_modified", ""),
-               values[i].value("content_type", ""),
-               values[i].contains("value") ? value_of(values[i]) : "(not text)");
-  if (arguments.take) return static_cast<int>(*arguments.take);
+    say(fmt::format("{}  {}  {}\n{}\n", i + 1, revision.modified(i),
+                    escaped(values[i].content_type),
+                    api::is_utf8(values[i].bytes) ? escaped(values[i].bytes) : "(not text)"));
+  if (arguments.take) return *arguments.take;
   if (!is_terminal(standard_input)) return 0;
   fmt::print(stderr, "Which one stays? [1-{}, e to edit them into one] ", values.size());
   std::fflush(stderr);
   char line[16] = "";
   if (std::fgets(line, sizeof line, stdin) == nullptr) return 0;
-  return line[0] == 'e' ? -1 : std::atoi(line);
+  return line[0] == 'e' ? -1 : std::max(std::atoi(line), 0);
 }
 
 int resolve(const EditArguments& arguments) {
   Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);
-  const Result<client::Answer> found =
-      client->get(arguments.bucket, arguments.key, options_of(arguments));
-  if (!found || found->status != 300) {
-    if (!found || !found->ok()) return tell_failure(found, false);
+  KeyRevision revision(*client, arguments);
+  if (const int code = revision.read(false); code != done) return code;
+  const std::vector<StoredValue>& values = revision.values();
+  if (values.size() <= 1) {
     say("the key has one value: there is nothing to resolve");
     return done;
   }
-  const Json values = Json::parse(found->body, nullptr, false).value("values", Json::array());
-  const int choice = choose(arguments, values);
-  if (choice == -1) {
-    std::string all;
-    for (const Json& value : values) all += (all.empty() ? "" : "\n") + value_of(value);
-    std::optional<std::string> merged = edited(all);
-    if (merged && *merged != all)
-      return store(*client, arguments, *found, std::move(*merged),
-                   values.at(0).value("content_type", ""));
-  }
-  if (choice < 1 || choice > static_cast<int>(values.size())) {
+  const std::int64_t choice = choose(arguments, revision);
+  if (choice == -1) return edit_and_write(revision, conflict);
+  if (choice < 1 || choice > static_cast<std::int64_t>(values.size())) {
     say_error("nothing was changed", fmt::format("--take must be between 1 and {}", values.size()));
     return conflict;
   }
-  const Json& chosen = values[static_cast<std::size_t>(choice) - 1];
-  return store(*client, arguments, *found, value_of(chosen), chosen.value("content_type", ""));
+  return revision.write(values[static_cast<std::size_t>(choice) - 1]);
 }
 
 void add_name(CLI::App& command, EditArguments& arguments) {

@@ -3,10 +3,14 @@
 #include "cli/commands/engine_report.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "engine/encryption/encrypted_file_system.hpp"
+#include "engine/encryption/key_usage.hpp"
 #include "engine/offline/inspect.hpp"
 #include "net/disk/posix_file_system.hpp"
+#include "net/os/system_random.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -35,16 +39,28 @@ const char* word_of(EngineCommand::What what) {
   return "";
 }
 
-std::string command_line(const char* word, const std::string& directory) {
-  return fmt::format("{} engine {} {}", invoked_as(), word, shell_quoted(directory));
+std::string command_line(const EngineCommand& command, const char* word,
+                         const std::string& directory) {
+  return fmt::format("{} engine {} {}{}", invoked_as(), word, shell_quoted(directory),
+                     master_key_flags({command.key_file, command.key_command}));
 }
 
 }  // namespace
 
 int run_engine_command(const EngineCommand& command) {
-  net::PosixFileSystem files;
+  net::PosixFileSystem disk;
   EngineCommand plain = command;
   while (plain.directory.size() > 1 && plain.directory.ends_with('/')) plain.directory.pop_back();
+  const auto keys =
+      load_master_keys(MasterKeySource{plain.key_file, plain.key_command}.or_from_environment());
+  const Status unlocked =
+      keys ? engine::check_master_keys(disk, plain.directory, **keys) : Status(keys.error());
+  if (!unlocked) {
+    say_error(unlocked.error().message, "");
+    return failed;
+  }
+  net::SystemRandom random;
+  engine::EncryptedFileSystem files(disk, *keys, random);
   switch (plain.what) {
     case EngineCommand::What::dump:
       return run_dump(files, plain);
@@ -68,7 +84,7 @@ int run_verify(FileSystem& files, const EngineCommand& command) {
   if (!print_all(command.json ? report.dump() + "\n" : verify_text(report))) return failed;
   if (survey->damage.empty()) return done;
   say_error(command.directory + " is damaged",
-            command_line("repair", command.directory) +
+            command_line(command, "repair", command.directory) +
                 " --dry-run shows what can be recovered; other replicas may hold a complete copy");
   return failed;
 }
@@ -85,14 +101,14 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
   if (error.code == ErrorCode::not_found && is_node_directory(files, directory)) {
     const char* const word = word_of(command.what);
     say_error(directory + " is a node's directory and holds two databases",
-              "name one: " + command_line(word, directory + "/data") + ", or " +
-                  command_line(word, directory + "/meta"));
+              "name one: " + command_line(command, word, directory + "/data") + ", or " +
+                  command_line(command, word, directory + "/meta"));
     return wrong_usage;
   }
   std::string hint;
   if (error.code == ErrorCode::corruption && command.what != EngineCommand::What::repair &&
       command.what != EngineCommand::What::verify)
-    hint = command_line("verify", directory) + " reports all corruption";
+    hint = command_line(command, "verify", directory) + " reports all corruption";
   say_error(error.message, hint);
   switch (error.code) {
     case ErrorCode::not_found:

@@ -28,6 +28,17 @@ client::Options options_of(const KeyCommand& command) {
   options.timeout = std::chrono::milliseconds(command.timeout_ms);
   options.context = command.context;
   options.content_type = command.content_type;
+  if (const auto& etag = command.if_match) {
+    const bool bare = *etag != "*" && !etag->starts_with('"');
+    options.fields.emplace_back("If-Match", bare ? '"' + *etag + '"' : *etag);
+  }
+  if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
+  if (const auto& fence = command.fence) {
+    const std::size_t colon = fence->find(':');
+    options.fields.emplace_back(
+        "If-Fence", "lock=" + fence->substr(0, colon) + ";token=" + fence->substr(colon + 1));
+  }
+  if (command.lease) options.fields.emplace_back("Ouro-Lease", *command.lease);
   return options;
 }
 
@@ -52,7 +63,14 @@ Result<client::Answer> perform(const KeyCommand& command, client::Client& client
   return client.put(command.bucket, command.key, *std::move(value), options);
 }
 
+/// A 403 can also come from a read-only node or the origin check, which credentials do not change.
+bool denies_access(const client::Answer& answer) {
+  return answer.status == 401 ||
+         (answer.status == 403 && answer.code != "read_only" && answer.code != "foreign_origin");
+}
+
 std::string next_step(const client::Answer& answer, const KeyCommand& command) {
+  if (std::string hint = access_hint(answer); !hint.empty()) return hint;
   if (answer.indeterminate)
     return "the write may or may not have happened: read the key before you repeat it";
   if (answer.code == "quorum_not_met")
@@ -128,8 +146,9 @@ int report(const Result<client::Answer>& answer, const KeyCommand& command) {
   const bool writes = command.what != KeyCommand::What::get;
   const int code = exit_code_of(answer, writes);
   if (!answer) {
-    say_error(answer.error().message,
-              code == indeterminate ? "the write may or may not have happened: read the key" : "");
+    say_error(answer.error().message, code == indeterminate
+                                          ? "the write may or may not have happened: read the key"
+                                          : access_hint(answer));
     return code;
   }
   if (command.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
@@ -146,13 +165,17 @@ int report(const Result<client::Answer>& answer, const KeyCommand& command) {
 }  // namespace
 
 int run_key_command(const KeyCommand& command) {
-  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(command.nodes);
-  if (!nodes) {
-    say_error(nodes.error().message, "");
+  const Result<Connection> connection = connect(command.nodes, command.connection);
+  if (!connection) {
+    say_error(connection.error().message, "");
     return wrong_usage;
   }
-  if (command.curl) return write_out(curl_line(command, nodes->front()) + "\n") ? done : failed;
-  client::Client client(*std::move(nodes));
+  if (command.curl) {
+    const std::string line =
+        curl_line(command, connection->nodes.front(), curl_command(*connection));
+    return write_out(line + "\n") ? done : failed;
+  }
+  client::Client client(connection->nodes, connection->credentials);
   return report(perform(command, client), command);
 }
 
@@ -162,6 +185,8 @@ int exit_code_of(const Result<client::Answer>& answer, bool writes) {
       case ErrorCode::invalid_argument:
       case ErrorCode::unsupported:
         return wrong_usage;
+      case ErrorCode::untrusted:
+        return denied;
       case ErrorCode::unreachable:
         return unavailable;
       case ErrorCode::connection_lost:
@@ -173,6 +198,7 @@ int exit_code_of(const Result<client::Answer>& answer, bool writes) {
   }
   if (answer->ok()) return done;
   if (answer->indeterminate) return indeterminate;
+  if (denies_access(*answer)) return denied;
   switch (answer->status) {
     case 404:
       return not_found;
@@ -190,14 +216,31 @@ int exit_code_of(const Result<client::Answer>& answer, bool writes) {
   }
 }
 
-std::string curl_line(const KeyCommand& command, const client::Endpoint& node) {
+std::string access_hint(const Result<client::Answer>& answer) {
+  if (!answer && answer.error().code == ErrorCode::untrusted)
+    return "pass the cluster's CA with --ca-file, use a host name that the node's certificate "
+           "lists, and check --client-cert-file if you pass one";
+  if (!answer) return "";
+  if (answer->status == 429) {
+    const std::string_view seconds = answer->field("Retry-After");
+    return "the user's rate limit was exceeded: retry " +
+           (seconds.empty() ? "in a moment" : "in " + std::string(seconds) + " s");
+  }
+  if (!denies_access(*answer)) return "";
+  return answer->status == 401
+             ? "pass a valid token with --token-file or OURO_TOKEN, or a client certificate"
+             : "the user's roles do not grant this; ouro auth can explains the decision";
+}
+
+std::string curl_line(const KeyCommand& command, const client::Endpoint& node, std::string curl) {
   const client::Options options = options_of(command);
-  std::string line = "curl -sS";
+  std::string line = std::move(curl);
   if (command.what == KeyCommand::What::put) line += " -X PUT";
   if (command.what == KeyCommand::What::del) line += " -X DELETE";
   const auto header = [&line](const char* name, const std::string& value) {
     line += " -H " + shell_quoted(std::string(name) + ": " + value);
   };
+  for (const auto& [name, value] : options.fields) header(name.c_str(), value);
   if (options.context) header("Ouro-Context", *options.context);
   if (command.what == KeyCommand::What::put) {
     if (options.ttl_seconds) header("Ouro-TTL", std::to_string(*options.ttl_seconds));
@@ -205,8 +248,7 @@ std::string curl_line(const KeyCommand& command, const client::Endpoint& node) {
     header("Content-Type", options.content_type.value_or("application/octet-stream"));
     line += " --data-binary " + shell_quoted(command.value == "-" ? "@-" : command.value);
   }
-  return line + " " +
-         shell_quoted(node.url() + client::key_target(command.bucket, command.key, options));
+  return line + " " + curl_url(node, client::key_target(command.bucket, command.key, options));
 }
 
 std::string shell_quoted(const std::string& text) {

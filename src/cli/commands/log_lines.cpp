@@ -1,5 +1,7 @@
 #include "cli/commands/log_lines.hpp"
 
+#include "cli/terminal_text.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -23,7 +25,7 @@ std::string LogLines::next(const Json& document) {
       shown = std::move(place);
       lines.push_back(fmt::format("{} {} {} {}\n", shown.first, name,
                                   line.at("level").get<std::string>(),
-                                  line.at("text").get<std::string>()));
+                                  escaped(line.at("text").get<std::string>())));
     }
   }
   std::ranges::stable_sort(lines, {}, [](const std::string& line) {

@@ -102,7 +102,10 @@ std::string parts(const std::vector<const CommandDoc*>& commands,
 std::string common_end(std::string_view see) {
   return fmt::format(
       ".SH EXIT STATUS\n{}.\n.SH ENVIRONMENT\n.TP\n\\fBOURO_NODE\\fR\nThe nodes to connect to if "
-      "\\-\\-node is not given.\n.SH SEE ALSO\n{}\n",
+      "\\-\\-node is not given.\n.TP\n\\fBOURO_TOKEN\\fR\nThe bearer token, if \\-\\-token\\-file "
+      "is not "
+      "given.\n.TP\n\\fBOURO_TOKEN_FILE\\fR, \\fBOURO_CA_FILE\\fR, \\fBOURO_CLIENT_CERT_FILE\\fR, "
+      "\\fBOURO_CLIENT_KEY_FILE\\fR\nDefaults of the options with these names.\n.SH SEE ALSO\n{}\n",
       exit_codes, see);
 }
 

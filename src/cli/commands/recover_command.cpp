@@ -3,12 +3,14 @@
 #include "cli/commands/key_commands.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/system_random.hpp"
 #include "net/os/thread_lane.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/key_rotation.hpp"
 
 #include <fmt/format.h>
 
@@ -37,16 +39,22 @@ int fail(const Error& error, const std::string& hint = "") {
 
 /// A node's metadata database, opened as the node itself does: refused while it runs.
 struct Meta {
-  net::PosixFileSystem files;
+  net::PosixFileSystem disk;
+  std::optional<engine::EncryptedFileSystem> files;
   net::ThreadLane lane{"meta", net::LaneClass::foreground};
   std::unique_ptr<engine::Db> db;
 
-  Status open(const std::string& directory) {
-    if (!files.exists(directory + "/meta"))
+  Status open(const std::string& directory, const MasterKeySource& source) {
+    if (!disk.exists(directory + "/meta"))
       return Error{ErrorCode::not_found,
                    directory + " is no node's data directory: name what --data-dir names"};
+    const auto keys = load_master_keys(source.or_from_environment());
+    if (!keys) return Error{ErrorCode::denied, keys.error().message};
+    if (Status checked = node::check_node_keys(disk, directory, **keys); !checked) return checked;
+    net::SystemRandom random;
+    files.emplace(disk, *keys, random);
     if (const auto made = restrict_data_directory(directory); !made) return made.error();
-    auto opened = node::open_meta(files, directory, 0, lane, lane);
+    auto opened = node::open_meta(*files, directory, 0, lane, lane);
     if (!opened) return opened.error();
     db = std::move(*opened);
     return {};
@@ -54,8 +62,8 @@ struct Meta {
 };
 
 std::string line(const RecoverCommand& command, const std::string& rest) {
-  return fmt::format("{} cluster recover {} {}", invoked_as(), shell_quoted(command.directory),
-                     rest);
+  return fmt::format("{} cluster recover {}{} {}", invoked_as(), shell_quoted(command.directory),
+                     master_key_flags({command.key_file, command.key_command}), rest);
 }
 
 int print(const std::string& text) {
@@ -157,7 +165,9 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
 
 int run_recover_command(const RecoverCommand& command) {
   Meta meta;
-  if (const Status opened = meta.open(command.directory); !opened) return fail(opened.error());
+  const MasterKeySource keys{command.key_file, command.key_command};
+  if (const Status opened = meta.open(command.directory, keys); !opened)
+    return fail(opened.error());
   const Result<node::Standing> standing = node::look(*meta.db);
   if (!standing) return fail(standing.error());
   if (command.lead) return lead(command, *meta.db, *standing);

@@ -144,24 +144,24 @@ Result<std::string> outage_text(std::string_view json) try {
 }
 
 int run_ring_command(const RingCommand& command) {
-  Result<std::vector<client::Endpoint>> nodes = client::parse_endpoints(command.nodes);
-  if (!nodes) {
-    say_error(nodes.error().message, "");
+  const Result<Connection> connection = connect(command.nodes, command.connection);
+  if (!connection) {
+    say_error(connection.error().message, "");
     return wrong_usage;
   }
   ClusterRequest request{"/v1/ring", ""};
   if (command.locate) request.target = client::locate_target(command.bucket, command.key);
   if (command.what_if) request = {"/v1/ring/what-if", question_of(command)};
   if (command.curl) {
-    fmt::print("{}\n", curl_line(request, nodes->front()));
+    fmt::print("{}\n", curl_line(request, connection->nodes.front(), curl_command(*connection)));
     return done;
   }
-  client::Client client(*std::move(nodes));
+  client::Client client(connection->nodes, connection->credentials);
   const Result<client::Answer> answer = request.posts()
                                             ? client.post(request.target, request.body, planning)
                                             : client.fetch(request.target, timeout);
   if (!answer || !answer->ok()) {
-    say_error(answer ? answer->detail : answer.error().message, "");
+    say_error(answer ? answer->detail : answer.error().message, access_hint(answer));
     return exit_code_of(answer, false);
   }
   const Result<std::string> text = answer_text(command, answer->body);

@@ -3,6 +3,7 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -23,19 +24,15 @@ std::string first_target(const ScanArguments& scan, bool values) {
   if (values) target += "&values=1";
   if (scan.reverse) target += "&reverse=1";
   if (scan.partial) target += "&partial=1";
+  if (scan.snapshot) target += "&snapshot=1";
   return target;
 }
 
-std::string key_of(const Json& item) {
-  return item.contains("key") ? item.at("key").get<std::string>()
-                              : "base64:" + item.value("key_base64", "");
-}
-
 std::string line_of(const Json& item, const ScanArguments& scan) {
-  if (scan.reach.json) return item.dump();
-  std::string line = key_of(item);
+  if (scan.reach.json) return escaped(item.dump());
+  std::string line = escaped(listed_key(item));
   if (scan.values)
-    line += "\t" + (item.contains("value") ? item.at("value").get<std::string>()
+    line += "\t" + (item.contains("value") ? escaped(item.at("value").get<std::string>())
                                            : "base64:" + item.value("value_base64", ""));
   return line;
 }
@@ -54,6 +51,11 @@ int scan(const ScanArguments& arguments) {
 }
 
 }  // namespace
+
+std::string listed_key(const Json& item) {
+  return item.contains("key") ? item.at("key").get<std::string>()
+                              : "base64:" + item.value("key_base64", "");
+}
 
 int for_each_key(const ScanArguments& scan, bool values,
                  const std::function<bool(const Json&)>& each) {

@@ -15,9 +15,13 @@ struct ScanArguments {
   std::string bucket, prefix, start, end;
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
+  bool snapshot = false;  ///< All pages show one cut of a strong bucket.
 };
 /// BUCKET, --prefix, --start, --end, --limit.
 void add_range(CLI::App& command, ScanArguments& arguments);
+
+/// The key of a listed item or an event; "base64:..." if it is not UTF-8.
+std::string listed_key(const Json& item);
 
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
 /// have them. Says what went wrong, and returns the exit code.

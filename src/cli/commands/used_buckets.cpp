@@ -13,6 +13,7 @@ UsedBucketNames fetch_used_buckets(client::Client& client, const Reach& reach) {
   for (std::string query;;) {
     Result<client::Answer> answer =
         client.fetch("/v1/used-buckets" + query, std::chrono::milliseconds(reach.timeout_ms));
+    if (answer && answer->code == "forbidden") return used;  // it sees only configured buckets
     if (!answer || !answer->ok()) {
       used.failure.emplace(std::move(answer));
       return used;

@@ -1,8 +1,10 @@
 // `ouro watch`: what changes, as it happens.
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/scans.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -35,12 +37,10 @@ std::string target_of(const WatchArguments& arguments, const std::string& cursor
 
 void print(const Json& event, const WatchArguments& arguments) {
   if (arguments.reach.json) {
-    fmt::print("{}\n", event.dump());
+    fmt::print("{}\n", escaped(event.dump()));
     return;
   }
-  const std::string key = event.contains("key") ? event.at("key").get<std::string>()
-                                                : "base64:" + event.value("key_base64", "");
-  fmt::print("{:<7} {}\n", event.value("event", "put"), key);
+  fmt::print("{:<7} {}\n", event.value("event", "put"), escaped(listed_key(event)));
 }
 
 int watch(const WatchArguments& arguments) {

@@ -1,6 +1,9 @@
 #include "cli/demo/demo.hpp"
 
+#include "cli/commands/key_commands.hpp"
+#include "cli/connection.hpp"
 #include "cli/demo/demo_load.hpp"
+#include "cli/demo/demo_security.hpp"
 #include "cli/demo/supervisor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
@@ -38,9 +41,10 @@ Result<cluster::Settings> settle_cluster(FileSystem& files, const DemoCommand& c
   return settings;
 }
 
-/// "localhost:7070", short enough to type.
+/// "localhost:7070", short enough to type, or "https://localhost:7070".
 std::string typed(const DemoState::Member& member) {
-  return "localhost" + member.http.substr(member.http.rfind(':'));
+  return (member.http.starts_with("https") ? "https://localhost" : "localhost") +
+         member.http.substr(member.http.rfind(':'));
 }
 
 std::vector<client::Endpoint> endpoints_of(const DemoState& state) {
@@ -54,26 +58,40 @@ std::string dir_option(const DemoCommand& command) {
   return command.dir == absolute_path(DemoCommand().dir) ? "" : " --dir " + command.dir;
 }
 
+/// The dashboard's address and commands to try.
+std::string examples_for(const DemoState& state, const std::string& token_file) {
+  const bool secure = !state.credentials.ca_file.empty();
+  const std::string first = typed(state.members.front());
+  std::string text = fmt::format(
+      "The dashboard: {3}{1}/ui/\n\nTry:\n"
+      "  {0} -X PUT {1}/v1/kv/cities/lisbon -H 'Content-Type: application/json' -d "
+      "'{{\"country\":\"PT\"}}'\n"
+      "  {0} -i {2}/v1/kv/cities/lisbon\n"
+      "  {0} {1}/v1/ring/locate/cities/lisbon\n\n",
+      secure ? curl_command({endpoints_of(state), state.credentials, token_file}) : "curl", first,
+      typed(state.members.back()), secure ? "" : "http://");
+  if (!secure) return text;
+  return text + fmt::format(
+                    "Sign in to the dashboard with the token in {}\nFor the ouro command:\n"
+                    "  export OURO_NODE={} OURO_CA_FILE={} OURO_TOKEN_FILE={}\n\n",
+                    token_file, first, shell_quoted(state.credentials.ca_file),
+                    shell_quoted(token_file));
+}
+
 void announce(const DemoState& state, const DemoCommand& command) {
+  const std::string token_file = demo_security(command.dir).file(security_files::admin_token);
   if (command.json) {
     for (const DemoState::Member& member : state.members) print_now(member_json(member));
-    print_now("{\"ready\":true}\n");
+    print_now(ready_json(state.credentials.ca_file, token_file));
     return;
   }
   std::vector<std::vector<std::string>> rows{{"NODE", "PID", "HTTP", "PEERS", "DATA"}};
   for (const DemoState::Member& member : state.members)
     rows.push_back(
         {member.name, std::to_string(member.pid), member.http, member.peer, member.data_dir});
-  const DemoState::Member& first = state.members.front();
-  const DemoState::Member& last = state.members.back();
-  const std::string node = state.members.size() > 1 ? state.members[1].name : first.name;
+  const std::string& node = state.members[state.members.size() > 1 ? 1 : 0].name;
   print_now(
-      fmt::format("{}\nThe dashboard: http://{}/ui/\n\nTry:\n"
-                  "  curl -X PUT {}/v1/kv/cities/lisbon -H 'Content-Type: application/json' -d "
-                  "'{{\"country\":\"PT\"}}'\n"
-                  "  curl -i {}/v1/kv/cities/lisbon\n"
-                  "  curl {}/v1/ring/locate/cities/lisbon\n\n",
-                  aligned(rows), typed(first), typed(first), typed(last), typed(first)) +
+      aligned(rows) + "\n" + examples_for(state, token_file) +
       fmt::format("Kill a node and start it again: {0} demo kill {1}{2} and {0} demo start {1}{2}\n"
                   "{4}Ctrl-C ends the nodes; their data stays in {3}\n",
                   invoked_as(), node, dir_option(command), command.dir,
@@ -100,17 +118,22 @@ Status supervise(const DemoCommand& command) {
                                         " already: stop it, or choose another --dir"};
   Result<cluster::Settings> settings = settle_cluster(files, command);
   if (!settings) return settings.error();
+  if (command.secure || demo_security(command.dir).is_initialized())
+    if (const Status secured = prepare_demo_security(command.dir, *settings); !secured)
+      return secured;
+  const Result<client::Credentials> credentials = demo_credentials(command.dir);
+  if (!credentials) return credentials.error();
 
   bool announced = false;
   const auto on_event = [&](const DemoState::Member& member, const std::string& what) {
     if (announced) tell(command, member, what);
   };
-  Supervisor supervisor(files, command.dir, *std::move(settings), on_event);
+  Supervisor supervisor(files, command.dir, *std::move(settings), *credentials, on_event);
   if (const Status started = supervisor.start(); !started) return started;
   announce(supervisor.state(), command);
   announced = true;
   std::optional<DemoLoad> load;
-  if (command.load) load.emplace(endpoints_of(supervisor.state()), *command.load);
+  if (command.load) load.emplace(endpoints_of(supervisor.state()), *credentials, *command.load);
   supervisor.watch();
   announced = false;
   load.reset();

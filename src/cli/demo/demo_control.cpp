@@ -1,4 +1,5 @@
 #include "cli/demo/demo.hpp"
+#include "cli/demo/demo_security.hpp"
 #include "cli/demo/supervisor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
@@ -39,6 +40,10 @@ Result<DemoState> read_state(FileSystem& files, const std::string& dir) {
   if (!text) return text.error();
   Result<DemoState> state = decode_state(*text);
   if (state && !runs(state->supervisor, "demo", "")) return none;
+  if (!state) return state;
+  Result<client::Credentials> credentials = demo_credentials(dir);
+  if (!credentials) return credentials.error();
+  state->credentials = *std::move(credentials);
   return state;
 }
 
@@ -87,7 +92,7 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
   Pid pid = 0;
   const bool served = wait_for(files, dir, start_max, [&](DemoState& now) {
     pid = now.member(member.name)->pid;
-    return pid != 0 && is_ready(member) && are_connected(now);
+    return pid != 0 && is_ready(now, member) && are_connected(now);
   });
   if (!served)
     return Error{ErrorCode::timeout, fmt::format("{} did not become ready: see {}", member.name,
@@ -100,7 +105,9 @@ void show_status(const DemoState& state, bool json) {
   std::vector<std::vector<std::string>> rows{{"NODE", "PID", "STATE", "HTTP", "PEERS"}};
   for (const DemoState::Member& member : state.members) {
     if (json) fmt::print("{}", member_json(member));
-    const char* const word = member.pid == 0 ? "ended" : is_ready(member) ? "ready" : "starts";
+    const char* const word = member.pid == 0           ? "ended"
+                             : is_ready(state, member) ? "ready"
+                                                       : "starts";
     rows.push_back({member.name, member.pid == 0 ? "-" : std::to_string(member.pid), word,
                     member.http, member.peer});
   }

@@ -66,8 +66,10 @@ Shop::Request Shop::next() {
   return change;
 }
 
-DemoLoad::DemoLoad(std::vector<client::Endpoint> nodes, unsigned per_second)
-    : thread_([this, nodes = std::move(nodes), per_second] { run(nodes, per_second); }) {}
+DemoLoad::DemoLoad(std::vector<client::Endpoint> nodes, client::Credentials credentials,
+                   unsigned per_second)
+    : credentials_(std::move(credentials)),
+      thread_([this, nodes = std::move(nodes), per_second] { run(nodes, per_second); }) {}
 
 DemoLoad::~DemoLoad() {
   ending_ = true;
@@ -77,7 +79,7 @@ DemoLoad::~DemoLoad() {
 void DemoLoad::run(std::vector<client::Endpoint> nodes, unsigned per_second) {
   std::vector<client::Client> clients;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    clients.emplace_back(nodes);
+    clients.emplace_back(nodes, credentials_);
     std::ranges::rotate(nodes, nodes.begin() + 1);
   }
   Shop shop(1);

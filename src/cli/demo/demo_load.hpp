@@ -45,7 +45,8 @@ class Shop {
 /// left at that: the dashboard shows it.
 class DemoLoad {
  public:
-  DemoLoad(std::vector<client::Endpoint> nodes, unsigned per_second);
+  DemoLoad(std::vector<client::Endpoint> nodes, client::Credentials credentials,
+           unsigned per_second);
   ~DemoLoad();
   DemoLoad(const DemoLoad&) = delete;
   DemoLoad& operator=(const DemoLoad&) = delete;
@@ -53,6 +54,7 @@ class DemoLoad {
  private:
   void run(std::vector<client::Endpoint> nodes, unsigned per_second);
 
+  const client::Credentials credentials_;
   std::atomic<bool> ending_ = false;
   std::thread thread_;  // last: it uses the above
 };

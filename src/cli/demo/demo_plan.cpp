@@ -135,4 +135,13 @@ Result<DemoState> decode_state(const std::string& text) try {
 
 std::string member_json(const DemoState::Member& member) { return to_json(member).dump() + "\n"; }
 
+std::string ready_json(const std::string& ca_file, const std::string& admin_token_file) {
+  Json line{{"ready", true}};
+  if (!ca_file.empty()) {
+    line["ca_file"] = ca_file;
+    line["admin_token_file"] = admin_token_file;
+  }
+  return line.dump() + "\n";
+}
+
 }  // namespace ouro::cli

@@ -7,6 +7,7 @@
 #include "base/result.hpp"
 #include "cli/command_line.hpp"
 #include "cli/config.hpp"
+#include "client/credentials.hpp"
 
 #include <optional>
 #include <string>
@@ -44,6 +45,7 @@ struct DemoState {
   };
   int supervisor = 0;
   std::vector<Member> members;
+  client::Credentials credentials;  ///< Of a secure demo. Not in the state file.
 
   Member* member(const std::string& name);
 };
@@ -51,5 +53,7 @@ std::string encode_state(const DemoState& state);
 Result<DemoState> decode_state(const std::string& text);
 /// One member as a JSON object on a line.
 std::string member_json(const DemoState::Member& member);
+/// The line that ends the start. The files are named unless `ca_file` is empty.
+std::string ready_json(const std::string& ca_file, const std::string& admin_token_file);
 
 }  // namespace ouro::cli

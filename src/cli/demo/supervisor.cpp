@@ -1,5 +1,6 @@
 #include "cli/demo/supervisor.hpp"
 
+#include "cli/demo/demo_security.hpp"
 #include "client/endpoint.hpp"
 #include "net/http/http_client.hpp"
 
@@ -19,8 +20,10 @@ constexpr std::chrono::seconds end_max = 10s;
 constexpr std::chrono::milliseconds look_interval = 50ms;
 constexpr std::chrono::milliseconds idle_interval = 1s;
 
-/// What a node answers to a GET with 200, or nothing.
-std::optional<std::string> body_of(const DemoState::Member& member, const std::string& path) {
+/// What a node answers to a GET with 200, or nothing. The body is empty if the demo's token was
+/// revoked, which must not keep its nodes from starting.
+std::optional<std::string> body_of(const DemoState& state, const DemoState::Member& member,
+                                   const std::string& path) {
   const auto endpoints = client::parse_endpoints(member.http);
   if (!endpoints) return std::nullopt;
   net::HttpClientRequest request;
@@ -28,7 +31,12 @@ std::optional<std::string> body_of(const DemoState::Member& member, const std::s
   request.port = endpoints->front().port;
   request.target = path;
   request.timeout = 1s;
+  if (endpoints->front().tls) {
+    request.tls = net::HttpClientTls{state.credentials.ca_file};
+    request.fields.emplace_back("Authorization", "Bearer " + state.credentials.token);
+  }
   auto response = net::fetch(request);
+  if (response && (response->status == 401 || response->status == 403)) return std::string();
   if (!response || response->status != 200) return std::nullopt;
   return std::move(response->body);
 }
@@ -45,16 +53,17 @@ std::vector<std::string> unreachable_members(const std::string& cluster_json) {
 }  // namespace
 
 Supervisor::Supervisor(FileSystem& files, std::string dir, cluster::Settings settings,
-                       DemoEvent on_event)
+                       client::Credentials credentials, DemoEvent on_event)
     : files_(files),
       dir_(std::move(dir)),
       settings_(std::move(settings)),
       on_event_(std::move(on_event)) {
   state_.supervisor = own_pid();
+  state_.credentials = std::move(credentials);
   for (const cluster::Node& node : settings_.nodes)
-    state_.members.push_back({node.name, 0, client::Endpoint{node.host, node.http_port}.url(),
-                              fmt::format("{}:{}", node.host, node.peer_port),
-                              node_data_dir(dir_, node.name)});
+    state_.members.push_back(
+        {node.name, 0, client::Endpoint{node.host, node.http_port, is_secure()}.url(),
+         fmt::format("{}:{}", node.host, node.peer_port), node_data_dir(dir_, node.name)});
 }
 
 Supervisor::~Supervisor() { end(); }
@@ -94,8 +103,12 @@ void Supervisor::end() {
 
 Status Supervisor::prepare(const cluster::Node& node) {
   if (const Status made = files_.create_directory(node_dir(dir_, node.name)); !made) return made;
-  return replace_file(files_, node_config_file(dir_, node.name),
-                      render_config(config_of(settings_, node, dir_)));
+  Config config = config_of(settings_, node, dir_);
+  if (is_secure()) {
+    config.security_dir = demo_security(dir_).node_dir(node.name);
+    config.auth = "required";  // the file spells out every setting
+  }
+  return replace_file(files_, node_config_file(dir_, node.name), render_config(config));
 }
 
 Status Supervisor::start_member(DemoState::Member& member) {
@@ -116,7 +129,7 @@ Status Supervisor::wait_until_ready() {
       if (member.pid == 0)
         return Error{ErrorCode::io, fmt::format("{} did not start ({}): {}", member.name, how_,
                                                 last_line_of_log(member.name))};
-      all = all && is_ready(member);
+      all = all && is_ready(state_, member);
     }
     if (all && are_connected(state_)) return {};
     if (signals_.wait(look_interval) == Signal::stop)
@@ -177,12 +190,14 @@ std::string Supervisor::last_line_of_log(const std::string& node) {
   return text->substr(text->rfind('\n') + 1);
 }
 
-bool is_ready(const DemoState::Member& member) { return body_of(member, "/readyz").has_value(); }
+bool is_ready(const DemoState& state, const DemoState::Member& member) {
+  return body_of(state, member, "/readyz").has_value();
+}
 
 bool are_connected(const DemoState& state) {
   for (const DemoState::Member& member : state.members) {
     if (member.pid == 0) continue;
-    const std::optional<std::string> body = body_of(member, "/v1/cluster");
+    const std::optional<std::string> body = body_of(state, member, "/v1/cluster");
     if (!body) return false;
     for (const std::string& name : unreachable_members(*body)) {
       const auto other = std::ranges::find(state.members, name, &DemoState::Member::name);

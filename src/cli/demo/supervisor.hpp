@@ -18,7 +18,8 @@ using DemoEvent = std::function<void(const DemoState::Member&, const std::string
 /// Parent of the nodes' processes. For the main thread only; borrows all it is given.
 class Supervisor {
  public:
-  Supervisor(FileSystem& files, std::string dir, cluster::Settings settings, DemoEvent on_event);
+  Supervisor(FileSystem& files, std::string dir, cluster::Settings settings,
+             client::Credentials credentials, DemoEvent on_event);
   /// Ends the nodes that still run.
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
@@ -38,6 +39,7 @@ class Supervisor {
   const DemoState& state() const { return state_; }
 
  private:
+  bool is_secure() const { return !state_.credentials.ca_file.empty(); }
   Status prepare(const cluster::Node& node);
   Status start_member(DemoState::Member& member);
   Status wait_until_ready();
@@ -58,7 +60,7 @@ class Supervisor {
 };
 
 /// True when the node answers that it is ready.
-bool is_ready(const DemoState::Member& member);
+bool is_ready(const DemoState& state, const DemoState::Member& member);
 
 /// True when each node that runs reaches all the others that run. A node is ready before that, and
 /// what needs it as a second replica would be refused.

@@ -96,17 +96,21 @@ HttpExtent http_extent(std::string_view in) {
   return extent;
 }
 
+HttpSession::HttpSession(HttpSessionOptions options)
+    : options_(std::move(options)), common_head_(" HTTP/1.1\r\nHost: " + options_.host) {
+  if (!options_.token.empty()) common_head_ += "\r\nAuthorization: Bearer " + options_.token;
+}
+
 void HttpSession::get(std::string& out) const {
   out += "GET /v1/kv/" + options_.bucket + "/" + key_;
   if (!options_.query.empty()) out += "?" + options_.query;
-  out += " HTTP/1.1\r\nHost: " + options_.host + "\r\n\r\n";
+  out += common_head_ + "\r\n\r\n";
 }
 
 void HttpSession::put(std::string& out) const {
   out += "PUT /v1/kv/" + options_.bucket + "/" + key_;
   if (!options_.query.empty()) out += "?" + options_.query;
-  out += " HTTP/1.1\r\nHost: " + options_.host +
-         "\r\nContent-Type: application/octet-stream\r\nContent-Length: " +
+  out += common_head_ + "\r\nContent-Type: application/octet-stream\r\nContent-Length: " +
          std::to_string(options_.value.size()) + "\r\n\r\n";
   out += options_.value;
 }
@@ -124,8 +128,7 @@ void HttpSession::ask(const Operation& operation, std::string& out) {
       return put(out);
     case Action::scan:
       out += "GET /v1/kv/" + options_.bucket + "?start=" + key_ +
-             "&values=1&limit=" + std::to_string(operation.length) +
-             " HTTP/1.1\r\nHost: " + options_.host + "\r\n\r\n";
+             "&values=1&limit=" + std::to_string(operation.length) + common_head_ + "\r\n\r\n";
   }
 }
 

@@ -16,13 +16,14 @@ struct HttpSessionOptions {
   std::string bucket = "bench";
   std::string query{};  ///< Of each request for a key, such as "w=3"; may be empty.
   std::string value{};  ///< Of each write.
+  std::string token{};  ///< Bearer token of each request; may be empty.
 };
 
 /// Reads and writes by /v1/kv. A read is answered well also if the key does not exist, or has
 /// siblings: two connections may write it at the same moment through two nodes.
 class HttpSession final : public Session {
  public:
-  explicit HttpSession(HttpSessionOptions options) : options_(std::move(options)) {}
+  explicit HttpSession(HttpSessionOptions options);
 
   void ask(const Operation& operation, std::string& out) override;
   Taken take(std::string_view in, std::string& out) override;
@@ -32,6 +33,7 @@ class HttpSession final : public Session {
   void put(std::string& out) const;
 
   HttpSessionOptions options_;
+  std::string common_head_;  // from the protocol version to the last field that all requests have
   std::string key_;
   bool reads_ = false;        // one key, which may be missing
   bool writes_next_ = false;  // the operation is a read-modify-write whose read was asked

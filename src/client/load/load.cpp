@@ -1,5 +1,7 @@
 #include "client/load/load.hpp"
 
+#include "client/load/tls_channel.hpp"
+
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -44,25 +47,29 @@ int dial(const Endpoint& node) {
 
 class Connection {
  public:
-  Connection(Endpoint node, const SessionMaker& make_session)
-      : node_(std::move(node)), make_session_(make_session) {}
+  Connection(Endpoint node, const SessionMaker& make_session, TlsClientContext context)
+      : node_(std::move(node)), make_session_(make_session), context_(std::move(context)) {}
   ~Connection() { close(); }
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  bool open(int poll) {
+  Status open(int poll) {
     close();
     socket_ = dial(node_);
-    if (socket_ < 0) return false;
+    if (socket_ < 0) return cannot_connect();
+    if (const Status secured = node_.tls ? handshake() : Status(); !secured) {
+      close();
+      return Error{secured.error().code, node_.url() + ": " + secured.error().message};
+    }
     epoll_event event{};
     event.events = EPOLLIN;
     event.data.ptr = this;
-    if (::epoll_ctl(poll, EPOLL_CTL_ADD, socket_, &event) != 0) return false;
+    if (::epoll_ctl(poll, EPOLL_CTL_ADD, socket_, &event) != 0) return cannot_connect();
     in_.clear();
     out_.clear();
     session_ = make_session_();
     session_->open(out_);
-    return flush();
+    return flush() ? Status() : cannot_connect();
   }
 
   void ask(const Operation& operation, Moment since) {
@@ -74,23 +81,24 @@ class Connection {
 
   /// Sends all there is. Requests are small, so a full socket buffer is waited for.
   bool flush() {
-    std::size_t sent = 0;
-    while (sent < out_.size()) {
-      const ssize_t count = ::send(socket_, out_.data() + sent, out_.size() - sent, MSG_NOSIGNAL);
-      if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return false;
-      sent += static_cast<std::size_t>(count);
-    }
+    const bool sent = tls_ ? tls_->encrypt(out_) && send(tls_->take_output()) : send(out_);
     out_.clear();
-    return true;
+    return sent;
   }
 
   /// What the server said since the last time; false if it ended the connection. `piece` is room to
   /// read into, which all connections share.
   bool receive(std::span<char> piece) {
     const ssize_t count = ::recv(socket_, piece.data(), piece.size(), MSG_DONTWAIT);
-    if (count > 0) in_.append(piece.data(), static_cast<std::size_t>(count));
-    return count > 0 || (count < 0 && (errno == EAGAIN || errno == EINTR));
+    if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
+    const std::string_view received(piece.data(), static_cast<std::size_t>(count));
+    if (!tls_) {
+      in_.append(received);
+      return true;
+    }
+    const std::size_t before = in_.size();
+    // A last response can arrive together with the end of the connection.
+    return tls_->decrypt(received, in_) || in_.size() > before;
   }
 
   /// Nothing: the answer is not complete.
@@ -117,8 +125,41 @@ class Connection {
   Moment since() const { return since_; }
 
  private:
+  static Error cannot_connect() {
+    return {ErrorCode::unreachable, std::string("cannot connect: ") + std::strerror(errno)};
+  }
+
+  bool send(std::string_view bytes) const {
+    while (!bytes.empty()) {
+      const ssize_t count = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      if (count < 0 && errno == EINTR) continue;
+      if (count < 0) return false;
+      bytes.remove_prefix(static_cast<std::size_t>(count));
+    }
+    return true;
+  }
+
+  /// Blocks, as connecting does.
+  Status handshake() {
+    const timeval patience{10, 0};
+    ::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    tls_.emplace(context_, node_.host);
+    std::array<char, 4096> piece{};
+    for (ssize_t count = 0;;) {
+      const Result<bool> finished =
+          tls_->handshake({piece.data(), static_cast<std::size_t>(count)});
+      if (!finished) return finished.error();
+      if (!send(tls_->take_output())) return cannot_connect();
+      if (*finished) return {};
+      count = ::recv(socket_, piece.data(), piece.size(), 0);
+      if (count <= 0) return Error{ErrorCode::unreachable, "the TLS handshake got no response"};
+    }
+  }
+
   Endpoint node_;
   const SessionMaker& make_session_;
+  TlsClientContext context_;
+  std::optional<TlsChannel> tls_;
   int socket_ = -1;
   std::unique_ptr<Session> session_;
   std::string in_, out_;
@@ -129,11 +170,12 @@ class Connection {
 
 class Load {
  public:
-  Load(const LoadOptions& options, const SessionMaker& make_session, const OperationSource& next)
+  Load(const LoadOptions& options, const SessionMaker& make_session, const OperationSource& next,
+       const TlsClientContext& tls)
       : options_(options), next_(next), poll_(::epoll_create1(EPOLL_CLOEXEC)) {
     for (std::size_t i = 0; i < options.connections; ++i)
       connections_.push_back(
-          std::make_unique<Connection>(options.nodes[i % options.nodes.size()], make_session));
+          std::make_unique<Connection>(options.nodes[i % options.nodes.size()], make_session, tls));
   }
   ~Load() { ::close(poll_); }
   Load(const Load&) = delete;
@@ -141,9 +183,7 @@ class Load {
 
   Result<LoadResult> run() {
     for (const auto& connection : connections_)
-      if (!connection->open(poll_))
-        return Error{ErrorCode::unreachable,
-                     std::string("cannot connect: ") + std::strerror(errno)};
+      if (const Status opened = connection->open(poll_); !opened) return opened.error();
     began_ = now_ = SteadyClock::now();
     counted_from_ = began_ + options_.warm_up;
     const Moment end = counted_from_ + options_.duration;
@@ -284,7 +324,11 @@ Result<LoadResult> run_load(const LoadOptions& options, const SessionMaker& make
                             const OperationSource& next) {
   if (options.nodes.empty() || options.connections == 0)
     return Error{ErrorCode::invalid_argument, "a load needs a node and a connection"};
-  return Load(options, make_session, next).run();
+  Result<TlsClientContext> tls = TlsClientContext();
+  if (std::ranges::any_of(options.nodes, &Endpoint::tls))
+    tls = make_tls_client_context(options.credentials);
+  if (!tls) return tls.error();
+  return Load(options, make_session, next, *tls).run();
 }
 
 }  // namespace ouro::client

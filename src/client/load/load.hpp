@@ -3,6 +3,7 @@
 
 #include "base/histogram.hpp"
 #include "base/result.hpp"
+#include "client/credentials.hpp"
 #include "client/endpoint.hpp"
 #include "client/load/session.hpp"
 
@@ -28,6 +29,8 @@ struct LoadOptions {
   double rate = 0;
   /// Called about once a second with all that was counted so far.
   std::function<void(const struct LoadResult&)> progress;
+  /// For nodes with TLS. A token is sent by the sessions, not taken from here.
+  Credentials credentials{};
 };
 
 struct LoadResult {
@@ -46,7 +49,8 @@ struct LoadResult {
 using OperationSource = std::function<std::optional<Operation>()>;
 
 /// One thread, which waits for nothing but the sockets. Errors: unreachable, if no connection can
-/// be opened at the beginning; connection_lost, if none is left later.
+/// be opened at the beginning; connection_lost, if none is left later; untrusted and
+/// invalid_argument for certificates.
 Result<LoadResult> run_load(const LoadOptions& options, const SessionMaker& make_session,
                             const OperationSource& next);
 

@@ -136,14 +136,23 @@ Error being_changed(const std::string& name) {
                                      "cluster abort)");
 }
 
-bool is_changing(const State& state, const std::string& name) {
-  return state.change && state.change->bucket && state.change->bucket->name == name;
-}
-
 /// Error busy while the bucket is being changed, unless that is what is wanted.
 Status check_at_rest(const State& state, const std::string& name, const BucketProperties& wanted) {
   if (!is_changing(state, name) || state.change->bucket->properties == wanted) return {};
   return being_changed(name);
+}
+
+/// A bucket without keys is as its change would have made it.
+void end_change_of(State& state, const std::string& name) {
+  if (!is_changing(state, name)) return;
+  state.buckets[name].properties = std::move(state.change->bucket->properties);
+  state.change->bucket.reset();
+}
+
+}  // namespace
+
+bool is_changing(const State& state, const std::string& name) {
+  return state.change && state.change->bucket && state.change->bucket->name == name;
 }
 
 Status check_names(const State& state, const std::string& name) {
@@ -160,15 +169,6 @@ void begin_anew(State& state, BucketProperties& properties) {
   fence_all(state);
 }
 
-/// A bucket without keys is as its change would have made it.
-void end_change_of(State& state, const std::string& name) {
-  if (!is_changing(state, name)) return;
-  state.buckets[name].properties = std::move(state.change->bucket->properties);
-  state.change->bucket.reset();
-}
-
-}  // namespace
-
 BucketProperties& properties_of(State& state, const std::string& bucket) {
   return bucket.empty() ? state.defaults : state.buckets[bucket].properties;
 }
@@ -180,6 +180,8 @@ std::string bucket_title(const std::string& bucket) {
 Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& origin) {
   if (const Status checked = check_bucket_name(set.name); !checked) return checked.error();
   if (const Status checked = check_properties(set.properties); !checked) return checked.error();
+  if (state.strong.contains(set.name) || set.properties.conflicts == Conflicts::strong)
+    return set_strong_bucket(state, set, origin);
   const auto at = state.buckets.find(set.name);
   const bool configured = at != state.buckets.end() && !at->second.dropped;
   const BucketProperties present = bucket(state, set.name);
@@ -218,6 +220,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 }
 
 Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& origin) {
+  if (state.strong.contains(drop.name)) return drop_strong_bucket(state, drop.name, origin);
   const auto at = state.buckets.find(drop.name);
   if (at == state.buckets.end())
     return refuse(ErrorCode::not_found, "no bucket " + drop.name + " is configured");
@@ -236,6 +239,7 @@ Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& or
 
 Result<Applied> carry_out(State& state, const TruncateBucket& truncate, const Origin& origin) {
   if (const Status checked = check_bucket_name(truncate.name); !checked) return checked.error();
+  if (const Status plain = check_not_strong(state, truncate.name); !plain) return plain.error();
   if (const Status room = check_names(state, truncate.name); !room) return room.error();
 
   begin(state);
@@ -260,6 +264,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
     state.held.erase(held);
     return untold(state, "bucket " + hold.name + " is written to again");
   }
+  if (const Status plain = check_not_strong(state, hold.name); !plain) return plain.error();
   const auto at = state.buckets.find(hold.name);
   const bool configured = at != state.buckets.end() && !at->second.dropped;
   const std::string changing = configured ? hold.name : std::string();
@@ -274,6 +279,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
 }
 
 Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin) {
+  if (set.properties.conflicts == Conflicts::strong) return no_strong_defaults();
   if (const Status checked = check_properties(set.properties); !checked) return checked.error();
   const std::string what = "defaults: " + text(set.properties);
   if (!same_place(set.properties, state.defaults))

@@ -2,6 +2,7 @@
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/plan_hash.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -69,6 +70,14 @@ Status check_target(const State& state, const std::vector<NodeId>& target) {
   return {};
 }
 
+Status check_shards_fit(const State& state, const std::vector<NodeId>& target) {
+  if (state.strong.empty()) return {};
+  State trial = state;
+  trial.table = Table{target, seats_after(state)};
+  place_shards(trial, Rebalance::yes);
+  return check_shard_room(trial);
+}
+
 // Arcs that the same nodes hold afterwards have nothing to wait for. Their lists may differ in
 // order only: every quorum of the one is a quorum of the other.
 void skip_unchanged(State& state) {
@@ -108,6 +117,7 @@ Applied begin_change(State& state, Change change, const std::string& what) {
   change.arcs.resize(state.arc_count());
   const Origin origin = change.origin;
   state.change = std::move(change);
+  if (!state.change->bucket) place_shards(state, Rebalance::yes);
   skip_unchanged(state);
   Applied applied = told(state, origin, what);
   applied.change_ended = settle(state);
@@ -125,6 +135,7 @@ bool settle(State& state) {
     if (phase == ArcPhase::write_both && !waits && uncovered(state, lists, arc).empty())
       advance(state, arc, ArcPhase::read_new);
   }
+  over = over && (state.change->bucket || !shards_are_moving(state));
   if (over) end_change(state);
   return over;
 }
@@ -137,6 +148,7 @@ Result<Applied> carry_out(State& state, const CommitPlan& commit, const Origin& 
     return stale("plan " + plan_hash_text(commit.hash) +
                  " was made from another state of the cluster: look at the plan again");
   if (const Status checked = check_target(state, commit.target); !checked) return checked.error();
+  if (const Status fit = check_shards_fit(state, commit.target); !fit) return fit.error();
 
   state.staged_at = begin(state);
   Change change;
@@ -220,6 +232,7 @@ Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin
     std::swap(properties_of(state, change.bucket->name), change.bucket->properties);
   change.aborting = !change.aborting;
   change.id = epoch;
+  if (!change.bucket) place_shards(state, Rebalance::yes);
   for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
     ArcMove& move = change.arcs[arc];
     const auto turned = ArcPhase(3 - static_cast<int>(move.phase));

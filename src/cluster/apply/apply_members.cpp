@@ -6,6 +6,7 @@
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -29,6 +30,19 @@ Status check_instance(const State& state, std::uint64_t instance) {
                                            ", which was removed at epoch " +
                                            std::to_string(removed.removed) +
                                            ": join with an empty one");
+  return {};
+}
+
+// Error denied if the TLS key is recorded for a node other than `user`.
+Status check_node_key(const State& state, const std::string& key, NodeId user) {
+  if (key.size() > StateLimits::node_key_bytes)
+    return refuse(ErrorCode::invalid_argument, "the fingerprint of the node's key is too long");
+  for (const auto& [node, known] : state.node_keys)
+    if (known == key && node != user)
+      return refuse(ErrorCode::denied,
+                    "this TLS key belongs to " + title(state, node) +
+                        (state.removed.contains(node) ? ", which was removed" : "") +
+                        ": each node needs its own key; issue a new one (ouro security node)");
   return {};
 }
 
@@ -203,6 +217,8 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   }
   if (const Status checked = check_instance(state, join.registration.instance); !checked)
     return checked.error();
+  if (const Status checked = check_node_key(state, join.key, NodeId{}); !checked)
+    return checked.error();
   if (const Status checked = check_new(state, join); !checked) return checked.error();
   if (const Status reached = check_reachable(state, NodeId{}, join.registration.host); !reached)
     return reached.error();
@@ -214,6 +230,7 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   Member& member = state.members[node];
   member.name = name;
   take_over(member, join.registration, epoch);
+  if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
   state.staged_at = epoch;
   Applied applied = told(state, origin, title(state, node) + " asks to join, at " + member.host);
@@ -245,6 +262,21 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
   return applied;
 }
 
+Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin) {
+  if (const Status checked = check_member(state, set.node); !checked) return checked.error();
+  if (state.members.at(set.node).lost) return gave_up(state, set.node);
+  if (set.key.empty())
+    return refuse(ErrorCode::invalid_argument, "the fingerprint of the node's key is empty");
+  if (const Status checked = check_node_key(state, set.key, set.node); !checked)
+    return checked.error();
+  const std::string what = title(state, set.node) + " uses the TLS key " + set.key;
+  const auto known = state.node_keys.find(set.node);
+  if (known != state.node_keys.end() && known->second == set.key) return already(state, what);
+  begin(state);
+  state.node_keys[set.node] = set.key;
+  return told(state, origin, what);
+}
+
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin) {
   if (const Status checked = check_lost(state, lost); !checked) return checked.error();
   const auto given_up = [&](NodeId node) { return state.members.at(node).lost; };
@@ -262,7 +294,9 @@ Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& or
   if (ArcLists(state).stands_still())
     what += "; the change that runs has nobody left to take over some arcs: abort it";
   receive_anew(state);
+  place_shards(state, Rebalance::no);
   Applied applied = told(state, origin, std::move(what));
+  complete_drops(state, origin);
   applied.change_ended = settle(state);
   return applied;
 }

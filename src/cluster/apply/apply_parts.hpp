@@ -34,6 +34,12 @@ void fence_all(State& state);
 std::string bucket_title(const std::string& bucket);
 /// Of a configured bucket; the defaults, if the name is empty.
 BucketProperties& properties_of(State& state, const std::string& bucket);
+/// Whether the running change is that of this bucket.
+bool is_changing(const State& state, const std::string& name);
+/// Error busy if the name is new and there is no room for it.
+Status check_names(const State& state, const std::string& name);
+/// Gives a bucket a new generation, which hides its keys.
+void begin_anew(State& state, BucketProperties& properties);
 /// The change begins at the state's epoch: arcs that nobody has to wait for are done at once, and
 /// perhaps it is over with that.
 Applied begin_change(State& state, Change change, const std::string& what);
@@ -43,6 +49,7 @@ bool settle(State& state);
 
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin);
 Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin);
+Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 
@@ -69,5 +76,19 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin& or
 Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const CloseNames& close, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin& origin);
+
+Result<Applied> carry_out(State& state, const ChangeAccess& change, const Origin& origin);
+Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin& origin);
+Result<Applied> carry_out(State& state, const ReportShard& report, const Origin& origin);
+Result<Applied> carry_out(State& state, const RecoverShards& recover, const Origin& origin);
+Result<Applied> carry_out(State& state, const RaiseEra& raise, const Origin& origin);
+/// SetBucket and DropBucket where the bucket is, or is wanted to be, strong.
+Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Origin& origin);
+Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin);
+Status check_not_strong(const State& state, const std::string& name);
+/// Error invalid_argument if a node would have too many shard replicas.
+Status check_shard_room(const State& state);
+/// Forgets the strong buckets that are being dropped and have no shard that could still serve.
+void complete_drops(State& state, const Origin& origin);
 
 }  // namespace ouro::cluster::apply_parts

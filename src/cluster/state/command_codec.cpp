@@ -1,5 +1,6 @@
 #include "cluster/state/command_codec.hpp"
 
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/shared_fields.hpp"
 
@@ -22,6 +23,20 @@ void registration_fields(Io& io, Value& registration) {
   io.number(registration.http_port);
   io.number(registration.peer_port);
   features_fields(io, registration.features);
+}
+
+template <class Io, class Body>
+void join_fields(Io& io, Body& body) {
+  registration_fields(io, body.registration);
+  io.text(body.name, StateLimits::name_bytes);
+  seat_fields(io, body.seat);
+  io.later(!body.key.empty(), [&] { io.text(body.key, StateLimits::node_key_bytes); });
+}
+
+template <class Io, class Body>
+void node_key_fields(Io& io, Body& body) {
+  io.number(body.node);
+  io.text(body.key, StateLimits::node_key_bytes);
 }
 
 template <class Io, class Body>
@@ -64,14 +79,52 @@ void set_bucket_fields(Io& io, Body& body) {
   });
 }
 
+template <class Io, class Body>
+void hold_bucket_fields(Io& io, Body& body) {
+  io.text(body.name, StateLimits::bucket_name_bytes);
+  io.number(body.release);
+}
+
+template <class Kind>
+constexpr bool is_strong_command =
+    std::is_same_v<Kind, CreateStrong> || std::is_same_v<Kind, ReportShard> ||
+    std::is_same_v<Kind, RecoverShards> || std::is_same_v<Kind, RaiseEra>;
+
+template <class Io, class Body>
+void strong_command_fields(Io& io, Body& body) {
+  using Kind = std::remove_const_t<Body>;
+  if constexpr (std::is_same_v<Kind, CreateStrong>) {
+    io.text(body.name, StateLimits::bucket_name_bytes);
+    io.number(body.step, static_cast<std::uint64_t>(CreateStep::cancel));
+    io.number(body.since);
+    properties_fields(io, body.properties);
+  } else if constexpr (std::is_same_v<Kind, ReportShard>) {
+    io.text(body.name, StateLimits::bucket_name_bytes);
+    io.number(body.shard);
+    io.number(body.group);
+    io.number(body.wanted_at);
+    io.number(body.sealed, 1);
+  } else if constexpr (std::is_same_v<Kind, RecoverShards>) {
+    io.text(body.name, StateLimits::bucket_name_bytes);
+    io.number(body.era);
+    const auto number = [&io](auto& value) { io.number(value); };
+    io.map(body.survivors, shards_max, number, number);
+  } else {
+    io.number(body.above);
+    io.text(body.bucket, StateLimits::bucket_name_bytes);
+  }
+}
+
 // One overload serves both directions: Body is const when it is written.
 template <class Io, class Body>
 void body_fields(Io& io, Body& body) {
   using Kind = std::remove_const_t<Body>;
   if constexpr (std::is_same_v<Kind, Join>) {
-    registration_fields(io, body.registration);
-    io.text(body.name, StateLimits::name_bytes);
-    seat_fields(io, body.seat);
+    join_fields(io, body);
+  } else if constexpr (std::is_same_v<Kind, SetNodeKey>) {
+    node_key_fields(io, body);
+  } else if constexpr (std::is_same_v<Kind, ChangeAccess>) {
+    change_access_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, Register>) {
     register_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, StageLeave> || std::is_same_v<Kind, Unstage>) {
@@ -102,8 +155,7 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, DropBucket> || std::is_same_v<Kind, TruncateBucket>) {
     io.text(body.name, StateLimits::bucket_name_bytes);
   } else if constexpr (std::is_same_v<Kind, HoldBucket>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.release);
+    hold_bucket_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, SetDefaults>) {
     properties_fields(io, body.properties);
   } else if constexpr (std::is_same_v<Kind, DoubleArcs>) {
@@ -118,6 +170,8 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, ForgetNames>) {
     io.number(body.closed);
     names_fields(io, body);
+  } else if constexpr (is_strong_command<Kind>) {
+    strong_command_fields(io, body);
   } else {
     static_assert(std::is_same_v<Kind, SealBoots>);
   }

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -32,6 +33,9 @@ struct Join {
   Registration registration;
   std::string name;  ///< Empty: one is made of its id.
   Seat seat;
+  /// The fingerprint of the TLS key that the node connected with, set by the member that received
+  /// the request. Needs feature level 2 unless it is empty.
+  std::string key = {};
 };
 
 /// A member begins a run, or tells another address in the same run.
@@ -190,11 +194,56 @@ struct HoldBucket {
   Epoch release = 0;  ///< That of a hold which ends without that; 0: one begins.
 };
 
+/// A member reports the fingerprint of its current TLS key, which no other node may have.
+struct SetNodeKey {
+  NodeId node{};
+  std::string key;
+};
+
+enum class CreateStep : std::uint8_t {
+  suspend,   ///< Reads and writes of the name stop.
+  confirm,   ///< Changes nothing. A node that has applied it has the suspension on its disk.
+  activate,  ///< Every member has applied `confirm`, and the name has no keys.
+  cancel,
+};
+
+/// One step in the creation of a strong bucket.
+struct CreateStrong {
+  std::string name{};
+  CreateStep step = CreateStep::suspend;
+  Epoch since = 0;  ///< The epoch of `suspend`, in the later steps.
+  BucketProperties properties{};
+};
+
+/// A shard's leader reports that the group has exactly the voters wanted at `wanted_at`, or that it
+/// is sealed.
+struct ReportShard {
+  std::string name{};
+  unsigned shard = 0;
+  Era group = 0;
+  Epoch wanted_at = 0;
+  bool sealed = false;
+};
+
+/// Gives the bucket a new era, and each named shard a new group whose only voter is its survivor.
+struct RecoverShards {
+  std::string name{};
+  Era era = 0;  ///< Of the bucket when the survivors were chosen.
+  std::map<unsigned, NodeId> survivors{};
+};
+
+/// Every era that is issued from now on is higher than `above`.
+struct RaiseEra {
+  Era above = 0;
+  std::string bucket{};  ///< If not empty: this bucket takes such an era, unless it has one.
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket>;
+                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra>;
 
 struct Command {
   CommandBody body;

@@ -1,6 +1,7 @@
 #include "cluster/state/rules.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 #include <utility>
 
@@ -36,7 +37,32 @@ Status check_primaries(std::string_view what, unsigned primaries, std::string_vi
                  std::string(of) + ", which is " + std::to_string(all));
 }
 
+Status check_strong_properties(const BucketProperties& properties) {
+  if (properties.conflicts != Conflicts::strong) {
+    if (properties.shards == 0) return {};
+    return invalid("shards applies only to buckets with conflict=strong");
+  }
+  if (!std::has_single_bit(properties.shards) || properties.shards > shards_max)
+    return invalid("shards is " + std::to_string(properties.shards) +
+                   ": it must be a power of two from 1 to " + std::to_string(shards_max));
+  if (properties.n % 2 == 0)
+    return invalid("n is " + std::to_string(properties.n) + ": a strong bucket needs an odd n");
+  const BucketProperties usual;
+  if (properties.r != usual.r || properties.w != usual.w || properties.pr != usual.pr ||
+      properties.pw != usual.pw || properties.durability != usual.durability ||
+      properties.sloppy != usual.sloppy || properties.require_context ||
+      properties.siblings_max != usual.siblings_max)
+    return invalid(
+        "r, w, pr, pw, durability, sloppy, require_context and siblings_max do not apply to a "
+        "strong bucket: leave them out");
+  return {};
+}
+
 }  // namespace
+
+Error no_strong_defaults() {
+  return invalid("the defaults cannot be strong: create each strong bucket by name");
+}
 
 Error invalid(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
@@ -97,7 +123,7 @@ Status check_properties(const BucketProperties& properties) {
   if (properties.placement.size() > StateLimits::name_bytes)
     return invalid("the placement delimiter may have up to " +
                    std::to_string(StateLimits::name_bytes) + " bytes");
-  return {};
+  return check_strong_properties(properties);
 }
 
 Status check_origin(const Origin& origin) {

@@ -12,6 +12,7 @@ namespace ouro::cluster {
 
 /// Error invalid_argument.
 Error invalid(std::string message);
+Error no_strong_defaults();
 
 /// Each: nothing, or Error invalid_argument that names what does not fit and what would.
 Status check_node_name(std::string_view name);

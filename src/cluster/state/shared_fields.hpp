@@ -31,7 +31,7 @@ void properties_fields(Io& io, Value& properties) {
   io.number(properties.w);
   io.number(properties.pr);
   io.number(properties.pw);
-  io.number(properties.conflicts, static_cast<std::uint64_t>(Conflicts::lww));
+  io.number(properties.conflicts, static_cast<std::uint64_t>(Conflicts::strong));
   io.number(properties.durability, static_cast<std::uint64_t>(Durability::memory));
   io.number(properties.sloppy, 1);
   io.number(properties.require_context, 1);
@@ -41,6 +41,7 @@ void properties_fields(Io& io, Value& properties) {
   io.number(properties.value_max);
   io.number(properties.generation);
   io.text(properties.placement, StateLimits::name_bytes);
+  if (properties.conflicts == Conflicts::strong) io.number(properties.shards);
 }
 
 template <class Io, class Value>

@@ -84,6 +84,7 @@ Result<State> found(const Founding& founding) {
                    ": it must be a power of two up to " + std::to_string(ring::arc_count_max));
   if (const Status checked = check_founders(founding); !checked) return checked.error();
   if (const Status checked = check_properties(founding.defaults); !checked) return checked.error();
+  if (founding.defaults.conflicts == Conflicts::strong) return no_strong_defaults();
   if (const Status checked = check_origin(founding.origin); !checked) return checked.error();
 
   State state;

@@ -7,6 +7,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/access.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
 
@@ -27,6 +28,7 @@ struct StateLimits {
   static constexpr std::size_t name_bytes = 64;  ///< Of nodes, zones and buckets' delimiters.
   static constexpr std::size_t bucket_name_bytes = 256;
   static constexpr std::size_t host_bytes = 255;
+  static constexpr std::size_t node_key_bytes = 64;
   static constexpr std::size_t who_bytes = 256;
   static constexpr std::size_t what_bytes = 1024;
   static constexpr std::size_t members = 4096;         ///< That are not removed.
@@ -39,6 +41,7 @@ struct StateLimits {
   static constexpr unsigned n = 7;
   static constexpr unsigned siblings = 64;
   static constexpr std::uint64_t value_bytes = std::uint64_t{8} << 20;
+  static constexpr std::uint64_t strong_value_bytes = std::uint64_t{1} << 20;
   static constexpr std::uint64_t ttl_seconds = std::uint64_t{100} * 365 * 24 * 3600;
 };
 
@@ -205,6 +208,13 @@ struct State {
   /// Tells this cluster from others that were founded with the same `cluster` id. 0 in a cluster
   /// founded by release 0.1.0, until its feature level rises.
   std::uint64_t founding_id = 0;
+  /// The fingerprint of the last TLS key of each node that has used one. The entries of removed and
+  /// lost nodes stay, which bans their keys.
+  std::map<NodeId, std::string> node_keys;
+  AccessState access;
+  /// Strong buckets. The properties of those that are not being created are in `buckets`.
+  SharedMap<StrongBucket> strong;
+  Era era = 0;  ///< The highest that was issued.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

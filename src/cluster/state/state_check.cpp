@@ -1,11 +1,15 @@
 #include "cluster/state/state_check.hpp"
 
+#include "cluster/state/access_rules.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/rules.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <bit>
+#include <set>
+#include <string_view>
 #include <utility>
 
 namespace ouro::cluster {
@@ -18,11 +22,15 @@ class Checker {
   std::vector<std::string> run() {
     check_members();
     check_removed();
+    check_node_keys();
+    expect(check_access(state_.access), "access control");
+    expect(state_.access.revision <= state_.epoch, "access control was changed in the future");
     check_table(state_.table, "the table");
     if (state_.change) check_table(state_.change->target, "the target");
     check_epochs();
     check_staged();
     check_buckets();
+    for (const auto& [name, bucket] : state_.strong) check_strong(name, bucket);
     // A ring can be made of sound tables only.
     if (state_.change && found_.empty()) check_change();
     return std::move(found_);
@@ -51,6 +59,14 @@ class Checker {
       expect(member.registered <= state_.epoch, who(node) + " registered in the future");
       expect((member.registered == 0) == (member.instance == 0),
              who(node) + " is registered by half");
+    }
+  }
+
+  void check_node_keys() {
+    std::set<std::string_view> keys;
+    for (const auto& [node, key] : state_.node_keys) {
+      expect(node > NodeId{} && node < state_.next_node, who(node) + " has an id never given");
+      expect(!key.empty() && keys.insert(key).second, who(node) + " has no TLS key of its own");
     }
   }
 
@@ -134,6 +150,8 @@ class Checker {
     for (const auto& [name, bucket] : state_.buckets) {
       const std::uint64_t generation = bucket.properties.generation;
       expect(check_bucket_name(name), "bucket " + name);
+      expect(bucket.properties.conflicts != Conflicts::strong || state_.strong.contains(name),
+             "bucket " + name + " is strong and has no shards");
       if (!bucket.dropped) expect(check_properties(bucket.properties), "bucket " + name);
       expect(generation >= (bucket.dropped ? 2u : 1u) && generation < state_.next_generation,
              "bucket " + name + " has a generation never given");
@@ -148,6 +166,29 @@ class Checker {
     }
   }
 
+  void check_strong(const std::string& name, const StrongBucket& strong) {
+    const BucketProperties properties = bucket(state_, name);
+    const bool creating = strong.phase == StrongPhase::creating;
+    expect(creating == (properties.conflicts != Conflicts::strong) &&
+               strong.shards.size() == properties.shards,
+           "the shards of bucket " + name + " contradict its properties");
+    expect(strong.since <= state_.epoch && (creating || strong.first_era > 0) &&
+               strong.first_era <= strong.era && strong.recovered_era <= strong.era &&
+               strong.era <= state_.era,
+           "bucket " + name + " has an era that was never issued");
+    const auto is_sound = [&](const ShardPlacement& shard) {
+      const auto has_replica = [&](NodeId node) {
+        return std::ranges::binary_search(shard.replicas, node);
+      };
+      return shard.group >= strong.first_era && shard.group <= strong.era &&
+             !shard.founders.empty() && !shard.wanted.empty() && !shard.voters.empty() &&
+             std::ranges::all_of(shard.wanted, has_replica) &&
+             std::ranges::all_of(shard.voters, has_replica);
+    };
+    expect(std::ranges::all_of(strong.shards, is_sound),
+           "a shard of bucket " + name + " has an impossible placement");
+  }
+
   void check_change() {
     const Change& change = *state_.change;
     const Table& before = change.aborting ? change.target : state_.table;
@@ -159,7 +200,8 @@ class Checker {
     expect(change.arcs.size() == state_.table.owners.size(), "the change has other arcs");
     if (change.arcs.size() != state_.table.owners.size()) return;
     expect(std::ranges::any_of(change.arcs,
-                               [](const ArcMove& m) { return m.phase != ArcPhase::after; }),
+                               [](const ArcMove& m) { return m.phase != ArcPhase::after; }) ||
+               shards_are_moving(state_),
            "the change is over");
     if (change.bucket && !is_sound(*change.bucket))
       return expect(false, "the change is of a bucket that is not there");

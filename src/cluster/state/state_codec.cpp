@@ -1,6 +1,7 @@
 #include "cluster/state/state_codec.hpp"
 
 #include "base/hash.hpp"
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/shared_fields.hpp"
 #include "cluster/state/state_check.hpp"
 
@@ -150,6 +151,37 @@ void former_generations_fields(Io& io, Value& state) {
 }
 
 template <class Io, class Value>
+void shard_fields(Io& io, Value& shard) {
+  const auto nodes = [&io](auto& list) {
+    io.sequence(list, StateLimits::members, [&io](auto& node) { io.number(node); });
+  };
+  io.number(shard.group);
+  nodes(shard.founders);
+  nodes(shard.wanted);
+  io.number(shard.wanted_at);
+  nodes(shard.voters);
+  nodes(shard.replicas);
+  io.number(shard.settled, 1);
+  io.number(shard.sealed, 1);
+}
+
+template <class Io, class Value>
+void strong_buckets_fields(Io& io, Value& state) {
+  io.number(state.era, era_max);
+  const auto fields = [&io](auto& bucket) {
+    io.number(bucket.phase, static_cast<std::uint64_t>(StrongPhase::dropping));
+    io.number(bucket.since);
+    io.number(bucket.first_era);
+    io.number(bucket.era);
+    io.number(bucket.recovered_era);
+    io.sequence(bucket.shards, shards_max, [&io](auto& shard) { shard_fields(io, shard); });
+  };
+  io.map(
+      state.strong, StateLimits::bucket_names,
+      [&io](auto& name) { io.text(name, StateLimits::bucket_name_bytes); }, fields);
+}
+
+template <class Io, class Value>
 void state_fields(Io& io, Value& state) {
   const auto node = [&io](auto& id) { io.number(id); };
   io.fixed64(state.cluster);
@@ -172,7 +204,10 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool founded = state.founding_id != 0;
+  const bool sharded = state.era != 0 || !state.strong.empty();
+  const bool has_access = sharded || state.access.revision != 0;
+  const bool keyed = has_access || !state.node_keys.empty();
+  const bool founded = keyed || state.founding_id != 0;
   const bool formers = founded || std::ranges::any_of(state.buckets, [](const auto& bucket) {
                          return bucket.second.properties.former != 0;
                        });
@@ -183,6 +218,12 @@ void state_fields(Io& io, Value& state) {
   io.later(buckets_change, [&] { changing_buckets_fields(io, state); });
   io.later(formers, [&] { former_generations_fields(io, state); });
   io.later(founded, [&] { io.fixed64(state.founding_id); });
+  io.later(keyed, [&] {
+    io.map(state.node_keys, unbounded, node,
+           [&io](auto& key) { io.text(key, StateLimits::node_key_bytes); });
+  });
+  io.later(has_access, [&] { access_fields(io, state.access); });
+  io.later(sharded, [&] { strong_buckets_fields(io, state); });
 }
 
 Error damaged(const std::string& why) {

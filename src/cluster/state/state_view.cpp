@@ -1,18 +1,24 @@
 #include "cluster/state/state_view.hpp"
 
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::cluster {
 namespace {
 
 // Most epochs leave the buckets as they are. There may be very many.
 void add_buckets(ViewParts& parts, const State& state, const View* previous) {
-  if (state.held.empty()) parts.buckets_of = state.buckets.identity();
+  std::vector<std::string> suspended;
+  for (const auto& [name, since] : state.held) suspended.push_back(name);
+  for (const auto& [name, bucket] : state.strong)
+    if (bucket.phase == StrongPhase::creating) suspended.push_back(name);
+  if (suspended.empty()) parts.buckets_of = state.buckets.identity();
   const bool same = parts.buckets_of != nullptr && previous != nullptr &&
                     previous->parts().buckets_of == parts.buckets_of &&
                     previous->defaults() == state.defaults;
   parts.buckets = same ? previous->parts().buckets : bucket_properties(state);
-  for (const auto& [name, since] : state.held)
+  for (const std::string& name : suspended)
     parts.buckets.edit().try_emplace(name, bucket(state, name)).first->second.value_max = 0;
 }
 
@@ -38,6 +44,7 @@ View view_of(const State& state, const View* previous) {
   add_buckets(parts, state, previous);
   parts.changed_at = state.changed_at;
   parts.feature_level = state.feature_level;
+  parts.strong = state.strong;
   if (state.change) {
     parts.target = ring_of(state.change->target, state.epoch);
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);

@@ -84,6 +84,11 @@ const BucketProperties& View::bucket(std::string_view name, std::uint64_t genera
   return is_former(present, generation) ? parts_.defaults : present;
 }
 
+const StrongBucket* View::strong(std::string_view name) const {
+  const auto at = parts_.strong.find(name);
+  return at != parts_.strong.end() ? &at->second : nullptr;
+}
+
 bool View::is_past(std::string_view name, std::uint64_t generation) const {
   const BucketProperties& present = bucket(name);
   return generation < present.generation && !is_former(present, generation);

@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "cluster/state/feature_level.hpp"
 #include "cluster/state/shared_map.hpp"
+#include "cluster/state/strong_bucket.hpp"
 #include "ring/preference_table.hpp"
 #include "ring/ring.hpp"
 
@@ -37,6 +38,7 @@ struct Node {
 enum class Conflicts : std::uint8_t {
   siblings,  ///< All are kept until a write says that it replaces them.
   lww,       ///< The latest by (stamp, dot) is kept; what is discarded is counted.
+  strong,    ///< There are none: Raft shards order all writes. Needs feature level 2.
 };
 
 /// What a replica must have done before it says that it has a write.
@@ -68,6 +70,7 @@ struct BucketProperties {
   /// The generation in which it went by the defaults, if it left that while a node was silent: keys
   /// may still turn up there (kv/repair/former_keys.hpp). 0: none.
   std::uint64_t former = 0;
+  unsigned shards = 0;  ///< Of a strong bucket; 0 for all others.
 
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : n; }
@@ -128,6 +131,7 @@ struct ViewParts {
   /// If it is that of the defaults: the names in `buckets` that go by them.
   std::set<std::string, std::less<>> by_defaults = {};
   std::uint32_t feature_level = feature_level_min;
+  SharedMap<StrongBucket> strong = {};
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -156,6 +160,8 @@ class View {
   const BucketProperties& bucket(std::string_view name) const;
   /// What the bucket's keys of this generation go by: the same, but the defaults in its former one.
   const BucketProperties& bucket(std::string_view name, std::uint64_t generation) const;
+  /// Null unless the bucket is strong or about to be. The eventually consistent paths reject it.
+  const StrongBucket* strong(std::string_view name) const;
   /// Were the bucket's keys of this generation dropped?
   bool is_past(std::string_view bucket, std::uint64_t generation) const;
   Terms terms(std::string_view bucket, ring::Arc arc) const;

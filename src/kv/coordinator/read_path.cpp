@@ -435,6 +435,8 @@ Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
   ByteSemaphore::Permit memory;
   while (true) {
     Placed placed = place(with_.metadata.view(), request.name);
+    if (placed.view->strong(request.name.bucket) != nullptr)
+      co_return strong_bucket(request.name.bucket);
     const Epoch epoch = placed.view->epoch();
     const auto demands = read_demands(request, *placed.bucket, placed.replicas.reads.size());
     if (!demands) co_return demands.error();

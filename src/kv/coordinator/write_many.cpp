@@ -195,6 +195,7 @@ Task<void> tell(Task<ManyWritten> task, std::vector<std::size_t> places,
 std::optional<WritePath::Planned> WritePath::plan(WriteOrder& order) const {
   if (check_name(order.name) || !order.terms.idempotency_key.empty()) return std::nullopt;
   Placed placed = place(with_.metadata.view(), order.name);
+  if (placed.view->strong(order.name.bucket) != nullptr) return std::nullopt;
   if (!placed.replicas.joint.empty() || check_sizes(order, *placed.bucket)) return std::nullopt;
   const auto demands =
       settle_terms(order.w, order.terms, *placed.bucket, placed.replicas.writes.size());

@@ -35,6 +35,7 @@ LocalTerms local_terms(const WriteOrder& order, const cluster::BucketProperties&
   terms.require_context = bucket.require_context;
   terms.siblings_max = bucket.siblings_max;
   terms.ttl_seconds = ttl_of(order, bucket);
+  terms.restored_expiry = order.terms.restored_expiry;
   return terms;
 }
 

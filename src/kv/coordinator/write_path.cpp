@@ -149,6 +149,7 @@ Task<Outcome<Written>> WritePath::write(WriteOrder order, Instant deadline, Jour
 
 Task<Outcome<Written>> WritePath::write_once(WriteOrder order, Instant deadline, Journey& journey) {
   Placed placed = place(with_.metadata.view(), order.name);
+  if (placed.view->strong(order.name.bucket) != nullptr) co_return strong_bucket(order.name.bucket);
   order.epoch = placed.view->changed_at(placed.arc.arc);  // what others must have heard of
   if (auto wrong = check_sizes(order, *placed.bucket)) co_return std::move(*wrong);
   const auto demands =
@@ -215,7 +216,7 @@ Task<Outcome<Written>> WritePath::coordinate_for(WriteOrder order, Instant deadl
   if (!co_await std::move(caught_up)) co_return stale_epoch(order.epoch, false);
   Placed placed = place(with_.metadata.view(), order.name);
   if (order.epoch < placed.view->changed_at(placed.arc.arc) ||
-      !placed.replicas.contains(with_.self))
+      !placed.replicas.contains(with_.self) || placed.view->strong(order.name.bucket) != nullptr)
     co_return stale_epoch(order.epoch, false);
   if (auto wrong = check_sizes(order, *placed.bucket)) co_return std::move(*wrong);
   const auto demands =

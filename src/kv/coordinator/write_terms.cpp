@@ -65,7 +65,9 @@ engine::Durability on_disk(cluster::Durability durability) {
 std::optional<Failure> check_sizes(const WriteOrder& order,
                                    const cluster::BucketProperties& bucket) {
   if (!order.removes && !cluster::takes_values(bucket)) return name_is_closed();
-  const std::uint64_t value_max = std::min<std::uint64_t>(bucket.value_max, value_size_max);
+  const std::uint64_t value_max = order.terms.restored_expiry
+                                      ? value_size_max
+                                      : std::min<std::uint64_t>(bucket.value_max, value_size_max);
   if (auto wrong = check_size("the value", order.value.size(), value_max)) return wrong;
   if (auto wrong = check_size("the content type", order.content_type.size(), content_type_size_max))
     return wrong;

@@ -6,6 +6,8 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "kv/scan/list_items.hpp"
+#include "kv/scan/resume_position.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -211,6 +213,8 @@ Task<void> ClientFeed::list_some() {
     if (order.arcs.empty()) order.start = arc.position;
     order.arcs.push_back(id);
   }
+  const KeyFilter filter = order.filter;
+  const std::uint32_t arc_count = view_->ring().arc_count();
   ArcReader reader({parts_.with, parts_.pages}, 0);
   auto read = co_await reader.read(view_, std::move(order), now() + lost_time);
   if (!read) {
@@ -222,11 +226,14 @@ Task<void> ClientFeed::list_some() {
     // Of later writes some may be to keys that were told before: only the first page's are known.
     arc.listed_since =
         arc.position.empty() ? page.common : arc.listed_since.intersection(page.common);
+    const std::string passed =
+        page.keys.empty() ? std::max(arc.position, arc_range({page.arc, 1, arc_count}).start)
+                          : page.keys.back().data_key;
     for (MergedKey& key : page.keys) {
       ChangeEvent event = event_of(std::move(key), page.seen);
       if (event.exists) pending_.events.push_back(std::move(event));
     }
-    arc.position = page.end;
+    arc.position = resume_position(page.end, passed, {bucket_, properties_.generation, filter});
     if (!page.end.empty()) continue;
     arc.listed = true;
     arc.told = std::move(arc.listed_since);

@@ -29,6 +29,7 @@ Failure too_old(std::string why) {
 Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   if (auto wrong = check_name({request.bucket, "key"})) co_return std::move(*wrong);
   const auto view = with_.metadata.view();
+  if (view->strong(request.bucket) != nullptr) co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   if (!bucket.watch) co_return not_watched(request.bucket);
   if (feeds_ >= feeds_max)

@@ -31,6 +31,14 @@ Failure invalid_request(std::string what) {
   return failure;
 }
 
+Failure strong_bucket(const std::string& bucket) {
+  Failure failure;
+  failure.code = FailureCode::overloaded;
+  failure.retryable = true;
+  failure.detail = "bucket " + bucket + " is or is becoming strong; nothing was done: try again";
+  return failure;
+}
+
 Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
   Failure failure = counted(FailureCode::quorum_not_met, acknowledged, needed, indeterminate);
   failure.detail =

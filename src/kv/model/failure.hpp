@@ -12,6 +12,9 @@ namespace ouro::kv {
 /// `what` was wrong with the request itself.
 Failure invalid_request(std::string what);
 
+/// The bucket is strong, or is being made so, and the request came to the wrong path.
+Failure strong_bucket(const std::string& bucket);
+
 /// `acknowledged` of `needed` replicas have a write (or answered a read) and no more will.
 Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate);
 

@@ -45,9 +45,10 @@ namespace ouro::kv {
 struct LocalTerms {
   engine::Durability durability = engine::Durability::disk;
   cluster::Conflicts conflicts = cluster::Conflicts::siblings;
-  bool require_context = false;   ///< If the key has a value.
-  std::size_t siblings_max = 64;  ///< Values that the key may have after the write.
-  std::uint64_t ttl_seconds = 0;  ///< From the time of the write; 0: for ever.
+  bool require_context = false;               ///< If the key has a value.
+  std::size_t siblings_max = 64;              ///< Values that the key may have after the write.
+  std::uint64_t ttl_seconds = 0;              ///< From the time of the write; 0: for ever.
+  std::optional<WallTime> restored_expiry{};  ///< As WriteTerms::restored_expiry.
 };
 
 /// What became of a local write.

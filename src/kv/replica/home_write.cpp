@@ -30,10 +30,11 @@ Extent extent_of(const Object& object) {
 
 // A write that leaves the key no larger than it was is always welcome: it may be how somebody
 // begins to tidy up what a merge brought together.
-Status check_room(const Extent& before, const Extent& after, std::size_t siblings_max) {
+Status check_room(const Extent& before, const Extent& after, const LocalTerms& terms) {
+  if (terms.restored_expiry && after.fits && after.bytes <= record_size_max) return {};
   const bool more = after.values > before.values;
   const bool larger = after.bytes > before.bytes;
-  if (after.fits && (!more || after.values <= siblings_max) &&
+  if (after.fits && (!more || after.values <= terms.siblings_max) &&
       (!larger || after.bytes <= siblings_size_max))
     return {};
   return Error{ErrorCode::invalid_argument,
@@ -171,8 +172,7 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
     result.dot = {parts_.self, arc.counter + 1};
     const Extent before = extent_of(draft.object);
     replace(draft.object, draft.seen, result.dot, write);
-    if (const Status room = check_room(before, extent_of(draft.object), write.terms.siblings_max);
-        !room)
+    if (const Status room = check_room(before, extent_of(draft.object), write.terms); !room)
       return room;
     draft.learned.push_back(result.dot);
     draft.minted = result.dot;
@@ -207,6 +207,8 @@ void HomeStore::date(Sibling& value, const Object& object, const LocalWrite& wri
   // By whichever clock is right it does not end too early.
   if (value.removed)
     value.expires = end_of_delete(object.live, now.latest);
+  else if (write.terms.restored_expiry)
+    value.expires = *write.terms.restored_expiry;
   else if (write.terms.ttl_seconds > 0)
     value.expires = now.latest + write.terms.ttl_seconds * second;
 }

@@ -5,6 +5,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/scan/list_run.hpp"
+#include "kv/scan/resume_position.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -108,6 +109,9 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
   ClusterClock& clock = parts_.with.clocks;
   if (clock.in_doubt()) co_await clock.confirm(request.deadline);
   const auto view = parts_.with.metadata.view();
+  // The creation of a strong bucket itself looks for keys and hints of the suspended name.
+  if (view->strong(request.bucket) != nullptr && !request.kept)
+    co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   Run run{request,
           view,
@@ -124,10 +128,13 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
     if (cursor->generation != bucket.generation) co_return dropped();
     run.first = false;
     by_token = !cursor->by_key;
-    std::string& place = by_token          ? walk.position
-                         : request.reverse ? run.filter.end
-                                           : run.filter.start;
-    place = std::move(cursor->position);
+    // A client can forge a cursor, so it may only narrow the range that was authorized.
+    if (by_token)
+      walk.position = run.began = std::move(cursor->position);
+    else if (request.reverse)
+      run.filter.end = smaller_end(request.end, cursor->position);
+    else
+      run.filter.start = std::max(request.start, cursor->position);
   }
   const std::string& delimiter = bucket.placement;
   if (!delimiter.empty() && request.prefix.find(delimiter) != std::string::npos)
@@ -217,7 +224,10 @@ Task<Outcome<Listing>> ListPath::by_token(Run& run, Walk walk, std::vector<ListI
     if (failure && walk.position == begin && items.empty()) co_return std::move(*failure);
     if (failure) break;
   }
-  std::string rest = walk.done ? std::string() : walk.position;
+  std::string rest;
+  if (!walk.done)
+    rest = resume_position(walk.position, items.empty() ? run.began : items.back().data_key,
+                           {run.request.bucket, run.bucket.generation, run.filter});
   co_return co_await finish(run, std::move(items), Listing(), std::move(rest));
 }
 

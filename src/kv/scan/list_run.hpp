@@ -29,6 +29,7 @@ struct ListPath::Run {
   Instant enough{};    // when the page is given as it is
   WallTime now = 0;
   std::size_t bytes = 0;  // of the values that were read
+  std::string began{};    // the cursor's position, in a list by token
 
   bool full(const std::vector<ListItem>& items) const {
     return items.size() > request.limit || bytes > values_size_max;

@@ -42,6 +42,9 @@ struct PageOrder {
   bool values = false;
   bool backwards = false;  ///< The last keys before `end`; of one arc only.
   bool kept = false;       ///< Of a node that is no replica: what it keeps for those that are.
+  /// For backups: each PageValue::value is an object record with that one sibling, remains are
+  /// included, and `kept` returns the hints for all targets in bounded pages. Never `backwards`.
+  bool whole = false;
 };
 
 /// A live value without, or with, its bytes.

@@ -16,10 +16,11 @@
 namespace ouro::kv {
 namespace {
 
-Result<PageKey> page_key_of(std::string_view data_key, std::string_view record, bool values) {
+Result<PageKey> page_key_of(std::string_view data_key, std::string_view record, bool values,
+                            bool whole = false) {
   Result<Object> object = decode_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
-  return page_key(data_key, std::move(*object), values);
+  return page_key(data_key, std::move(*object), values, whole);
 }
 
 std::size_t size_of(const PageKey& key) {
@@ -78,7 +79,7 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
         }
         visited += rows->key().size() + rows->value().size();
         if (!wanted(rows->key())) continue;
-        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values);
+        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values, order.whole);
         if (!key) return key.error();
         ++keys;
         bytes += size_of(*key);

@@ -33,4 +33,8 @@ Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode);
 Result<Page> read_kept(engine::Db& db, const cluster::View& view, const PageOrder& order,
                        const PageLimits& limits);
 
+/// The same for a `whole` order: the hints for any target, former owners included, in a page that
+/// may end early.
+Result<Page> read_hints(engine::Db& db, const PageOrder& order, const PageLimits& limits);
+
 }  // namespace ouro::kv

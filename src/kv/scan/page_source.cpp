@@ -30,6 +30,7 @@ constexpr std::size_t page_costs_most = 1 << 20;
 
 bool PageSource::is_request(std::uint16_t kind) {
   return kind == static_cast<std::uint16_t>(ScanKind::page) ||
+         kind == static_cast<std::uint16_t>(ScanKind::whole_page) ||
          kind == static_cast<std::uint16_t>(ScanKind::look) ||
          kind == static_cast<std::uint16_t>(ScanKind::names);
 }
@@ -82,10 +83,16 @@ Task<void> PageSource::give_way(std::size_t visited, Instant deadline) {
 
 Task<Result<Page>> PageSource::read_kept(std::shared_ptr<const PageOrder> order, Instant deadline) {
   auto work = [&db = parts_.db, view = parts_.metadata.view(), order, limits = parts_.limits] {
-    return kv::read_kept(db, *view, *order, limits);
+    return order->whole ? read_hints(db, *order, limits) : kv::read_kept(db, *view, *order, limits);
   };
   auto reading = on_lane<Page>(parts_.lane, line_, patience(deadline), std::move(work));
-  co_return co_await std::move(reading);
+  Result<Page> page = co_await std::move(reading);
+  // Hints of a halved arc or a parted bucket have dots that the order's clocks do not count.
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  if (order->whole && (view->ring().arc_count() != order->arc_count ||
+                       view->bucket(order->bucket).family() != order->n))
+    co_return Error{ErrorCode::stale_epoch, "the nodes do not agree on the ring yet"};
+  co_return page;
 }
 
 Task<Result<Page>> PageSource::look(LookOrder order, Instant deadline) {

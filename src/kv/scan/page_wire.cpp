@@ -111,7 +111,7 @@ Message encode(const PageOrder& order) {
     put_sized(meta, *part);
   put_varint(meta, order.keys);
   put_varint(meta, (order.values ? 1 : 0) + (order.backwards ? 2 : 0) + (order.kept ? 4 : 0));
-  return message_of(ScanKind::page, std::move(meta));
+  return message_of(order.whole ? ScanKind::whole_page : ScanKind::page, std::move(meta));
 }
 
 Result<PageOrder> decode_page_order(const Message& message) {
@@ -133,10 +133,12 @@ Result<PageOrder> decode_page_order(const Message& message) {
   order.values = (flags & 1) != 0;
   order.backwards = (flags & 2) != 0;
   order.kept = (flags & 4) != 0;
+  order.whole = is(message, ScanKind::whole_page) && !order.backwards;
   const bool sound = order.keys > 0 && !order.arcs.empty() &&
                      std::ranges::is_sorted(order.arcs, std::ranges::less_equal{}) &&
                      (!order.backwards || order.arcs.size() == 1);
-  if (!is(message, ScanKind::page) || !reader.ok() || !sound) return malformed(message);
+  if (!(is(message, ScanKind::page) || order.whole) || !reader.ok() || !sound)
+    return malformed(message);
   return order;
 }
 

@@ -24,6 +24,10 @@ enum class ScanKind : std::uint16_t {
   page_reply = 62,  ///< To both.
   names = 63,
   names_reply = 64,
+  /// A PageOrder with `whole`. It is a kind of its own so that older nodes reject it.
+  whole_page = 65,
+  buckets = 66,  ///< See kv/backup/bucket_names.hpp.
+  buckets_reply = 67,
 };
 
 // A value as all these messages have it.

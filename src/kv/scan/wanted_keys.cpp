@@ -11,6 +11,30 @@ namespace {
 
 constexpr std::size_t token_size = 8;
 
+PageValue listed_value(Sibling sibling, bool values) {
+  PageValue value{sibling.dot,
+                  sibling.stamp,
+                  sibling.expires,
+                  sibling.value.size(),
+                  std::move(sibling.content_type),
+                  {},
+                  sibling.stamp_lead};
+  if (values) value.value = SharedBytes(std::string(sibling.value.view()));
+  return value;
+}
+
+PageValue whole_value(Sibling sibling, bool values) {
+  PageValue value;
+  value.dot = sibling.dot;
+  if (!values) return value;
+  Object alone;
+  alone.live.push_back(std::move(sibling));
+  std::string record;
+  for (const SharedBytes& piece : encode_record(alone)) record += piece.view();
+  value.value = SharedBytes(std::move(record));
+  return value;
+}
+
 }  // namespace
 
 WantedKeys::WantedKeys(const PageOrder& order)
@@ -29,21 +53,15 @@ engine::Range WantedKeys::range(ring::Arc arc) const {
   return range;
 }
 
-PageKey page_key(std::string_view data_key, Object object, bool values) {
+PageKey page_key(std::string_view data_key, Object object, bool values, bool whole) {
   PageKey key;
   key.data_key = data_key;
   key.rest = std::move(object.rest);
   for (Sibling& sibling : object.live) {
-    if (sibling.removed) continue;
-    PageValue value{sibling.dot,
-                    sibling.stamp,
-                    sibling.expires,
-                    sibling.value.size(),
-                    std::move(sibling.content_type),
-                    {},
-                    sibling.stamp_lead};
-    if (values) value.value = SharedBytes(std::string(sibling.value.view()));
-    key.live.push_back(std::move(value));
+    if (whole)
+      key.live.push_back(whole_value(std::move(sibling), values));
+    else if (!sibling.removed)
+      key.live.push_back(listed_value(std::move(sibling), values));
   }
   return key;
 }

@@ -25,6 +25,6 @@ class WantedKeys {
 };
 
 /// As much of an object as a page tells.
-PageKey page_key(std::string_view data_key, Object object, bool values);
+PageKey page_key(std::string_view data_key, Object object, bool values, bool whole = false);
 
 }  // namespace ouro::kv

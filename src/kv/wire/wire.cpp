@@ -125,6 +125,7 @@ Message encode(const WriteOrder& order) {
   proto.set_idempotency_key(order.terms.idempotency_key);
   proto.set_meta(order.meta);
   proto.set_last_resort(order.last_resort);
+  if (order.terms.restored_expiry) proto.set_restored_expiry(*order.terms.restored_expiry);
   Message message = pack(MessageKind::write, proto);
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -148,6 +149,7 @@ Result<WriteOrder> decode_write(const Message& message) {
   order.terms.idempotency_key = proto->idempotency_key();
   order.meta = proto->meta();
   order.last_resort = proto->last_resort();
+  if (proto->has_restored_expiry()) order.terms.restored_expiry = proto->restored_expiry();
   order.trace = trace_of(*proto);
   return order;
 }

@@ -169,6 +169,7 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
   for (const Seed& caller : callers_) add_address(addresses, caller);
   const std::vector<PeerReport> reports =
       co_await prober_.probe(std::move(addresses), describe(), founder_probe_timeout);
+  if (const std::optional<Error>& ban = prober_.ban()) co_return *ban;
   FoundingStep step = next_founding_step(config, describe(), record_, reports);
   if (step.cluster_seen)
     if (const Status stored = store_flag(&FoundingRecord::cluster_seen); !stored)

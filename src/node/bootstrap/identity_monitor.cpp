@@ -158,6 +158,10 @@ Task<std::optional<StopReason>> IdentityMonitor::probe(std::vector<Seed> address
   std::vector<PeerReport> reports = co_await prober_.probe(addresses, describe(), timeout);
   if (closing_) co_return std::nullopt;
   if (auto reason = find_stop_reason(parts_.identity, describe(), reports)) co_return reason;
+  if (const std::optional<Error>& ban = prober_.ban()) {
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    co_return StopReason{*ban, false, view && !view->stays(parts_.identity.node)};
+  }
   for (const Seed& address : addresses)
     if (std::ranges::count(reports, address, &PeerReport::place) == 0)
       foreign_peers_.erase(address_text(address));

@@ -33,6 +33,9 @@ class Prober {
   /// The configured seeds, with each DNS name replaced by all of its addresses.
   Task<std::vector<Seed>> resolve_seeds();
 
+  /// Set once a peer has responded that this node's TLS key is banned.
+  const std::optional<Error>& ban() const { return ban_; }
+
   Task<void> close();
 
  private:
@@ -42,6 +45,7 @@ class Prober {
 
   Loop& loop_;
   const NodeConfig& config_;
+  std::optional<Error> ban_;
   Nursery nursery_;
 };
 

@@ -57,7 +57,9 @@ Task<void> SpaceReclaimer::run() {
 }
 
 Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
-  auto read = [&db = parts_.db] { return kv::swept_up_to(db); };
+  auto read = [&db = parts_.db, has_buckets = parts_.has_buckets] {
+    return has_buckets ? kv::swept_up_to(db) : Result<std::uint64_t>(0u);
+  };
   auto reading = kv::on_lane<std::uint64_t>(parts_.lane, read);
   const Result<std::uint64_t> swept = co_await std::move(reading);
   engine::Maintenance& maintenance = engine::maintenance(parts_.db);

@@ -23,6 +23,7 @@ class SpaceReclaimer {
     Lane& lane;
     Loop& loop;
     std::uint64_t memtable_bytes = 0;
+    bool has_buckets = true;  ///< It is `data`, from which dropped buckets are swept.
   };
   explicit SpaceReclaimer(Parts parts);
 

@@ -58,9 +58,12 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
       // The engine limits the memtable to an eighth of its memory.
       reclaimer_({*storage.data, *storage.upkeep_lane, loop,
                   std::min(config.memtable_bytes, config.memory_bytes / 8)}),
+      encryption_(loop, storage, config),
       timer_(loop.clock().make_timer()),
       nursery_(loop.executor(), loop.clock()) {
-  report_.publish(std::make_shared<const api::StorageReport>());
+  api::StorageReport first;
+  first.encryption = encryption_.status();
+  report_.publish(std::make_shared<const api::StorageReport>(std::move(first)));
 }
 
 void StorageSupervisor::start() { nursery_.spawn(run()); }
@@ -75,6 +78,7 @@ Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
 
 void StorageSupervisor::start_upkeep() {
   reclaimer_.start();
+  encryption_.start();
   repair_->start();
 }
 
@@ -85,6 +89,24 @@ void StorageSupervisor::provide(api::NodeDocuments& documents) {
   documents.provide("compaction", [this](const api::DocumentRequest&) {
     return on_executor(loop_.executor(), compaction_status(false));
   });
+  documents.provide("encryption", [this](const api::DocumentRequest&) {
+    return on_executor(loop_.executor(), encryption_status(false));
+  });
+  documents.provide("rewrite", [this](const api::DocumentRequest&) {
+    return on_executor(loop_.executor(), encryption_status(true));
+  });
+}
+
+Task<Status> StorageSupervisor::reload_keys() {
+  return on_executor(loop_.executor(), encryption_.reload_keys());
+}
+
+Task<std::string> StorageSupervisor::encryption_status(bool rewrite) {
+  if (rewrite)
+    encryption_.start_rewrite();
+  else
+    co_await encryption_.refresh();
+  co_return api::encryption_json(encryption_.status());
 }
 
 Task<std::string> StorageSupervisor::compaction_status(bool start) {
@@ -98,6 +120,7 @@ Task<void> StorageSupervisor::close() {
   closing_ = true;
   timer_->wake();
   if (repair_) co_await repair_->close();
+  co_await encryption_.close();
   co_await reclaimer_.close();
   co_await nursery_.close();
 }
@@ -106,7 +129,9 @@ Task<void> StorageSupervisor::close() {
 Task<void> StorageSupervisor::run() {
   while (!closing_) {
     publish();  // first, so that even a short suspension is logged
-    for (engine::Db* const db : {storage_.meta.get(), storage_.data.get()}) {
+    for (engine::Db* const db :
+         {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
+      if (db == nullptr) continue;
       auto work = [db] { return engine::maintenance(*db).resume(); };
       auto resuming = kv::on_lane<void>(*storage_.scrub_lane, work);
       static_cast<void>(co_await std::move(resuming));  // health() has the cause
@@ -121,11 +146,15 @@ void StorageSupervisor::publish() {
   const engine::Health data = engine::maintenance(*storage_.data).health();
   api::StorageReport now;
   now.writes = write_issue(meta.writes > data.writes ? meta : data);
+  if (const engine::Db* const strong = storage_.database("strong");
+      strong != nullptr && now.writes.text.empty())
+    now.writes = write_issue(engine::maintenance(*strong).health());
   if (repair_) {
     now.corruption = repair_->issue();
     now.rebuilding = repair_->rebuilding();
   }
   if (now.corruption.text.empty()) now.corruption = metadata_issue(meta);
+  now.encryption = encryption_.status();
   const api::StorageReport before = report();
   log_change(before.writes, now.writes, "storage rejects writes", "storage accepts writes again");
   log_change(before.corruption, now.corruption, "stored data is corrupt", "corruption repaired");

@@ -8,6 +8,7 @@
 #include "kv/storage/rebuild_gate.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/corruption_repair.hpp"
+#include "node/upkeep/encryption_manager.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
@@ -30,8 +31,10 @@ class StorageSupervisor {
   Status load(kv::RepairedNode node, kv::RebuildGate& gate, std::uint64_t instance);
   /// Begins to reclaim space and to repair corruption. Call once the node answers its peers.
   void start_upkeep();
-  /// Serves the documents "compact" and "compaction".
+  /// Serves the documents "compact", "compaction", "encryption" and "rewrite".
   void provide(api::NodeDocuments& documents);
+  /// See Node::reload_keys(). Any loop.
+  Task<Status> reload_keys();
 
   /// The node is shutting down: writes that wait for a full disk fail instead.
   void retire();
@@ -44,10 +47,12 @@ class StorageSupervisor {
   Task<void> run();
   void publish();
   Task<std::string> compaction_status(bool start);
+  Task<std::string> encryption_status(bool rewrite);
 
   Loop& loop_;
   const Storage& storage_;
   SpaceReclaimer reclaimer_;
+  EncryptionManager encryption_;
   std::optional<CorruptionRepair> repair_;
   Published<api::StorageReport> report_;
   std::unique_ptr<Timer> timer_;

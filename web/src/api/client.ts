@@ -1,5 +1,9 @@
 // Requests to the node that served the page.
 
+import { keyBytes } from '../model/bytes';
+import { session, token } from '../session';
+import type { KeyName } from './types';
+
 /** What a node answered instead of what was asked for (application/problem+json). */
 export class Problem extends Error {
   constructor(
@@ -27,7 +31,9 @@ export type Transport = (path: string, init?: RequestInit) => Promise<Response>;
 /** The page is at <prefix>/ui/, the interface at <prefix>/v1. */
 const root = new URL('..', location.href.replace(/[?#].*/, ''));
 
-const overNetwork: Transport = (path, init) => fetch(new URL(path.slice(1), root), { cache: 'no-store', ...init });
+export const addressOf = (path: string) => new URL(path.slice(1), root);
+
+const overNetwork: Transport = (path, init) => fetch(addressOf(path), { cache: 'no-store', ...init });
 
 let transport = overNetwork;
 
@@ -36,20 +42,26 @@ export function answerWith(other: Transport): void {
   transport = other;
 }
 
-/** Any answer, also one that says no. Throws Problem when there is none within 15 s. */
+/** Any answer, also one that says no. Throws Problem when there is none within 15 s. A 401 brings up the sign-in form. */
 export async function send(path: string, init: RequestInit = {}): Promise<Response> {
+  const headers = new Headers(init.headers);
+  if (token && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
   try {
-    return await transport(path, { signal: AbortSignal.timeout(15_000), ...init });
+    const response = await transport(path, { signal: AbortSignal.timeout(15_000), ...init, headers });
+    if (response.status === 401) session.value = 'asked';
+    return response;
   } catch (error) {
     throw noAnswer(error);
   }
 }
 
-export async function problemOf(response: Response): Promise<Problem> {
-  const body = await response.json().catch(() => ({}));
-  const detail = body.detail ?? `the node returned ${response.status} ${response.statusText}`;
-  return new Problem(response.status, body.code ?? 'unknown', detail, body.retryable, body.indeterminate);
+/** `body` is a problem document, or a failed result of a batch. */
+export function problemFrom(status: number, body: object): Problem {
+  const { code = 'unknown', detail = `the node returned ${status}`, retryable, indeterminate } = body as Partial<Problem> & { detail?: string };
+  return new Problem(status, code, detail, retryable, indeterminate);
 }
+
+export const problemOf = async (response: Response) => problemFrom(response.status, await response.json().catch(() => ({})));
 
 async function json<T>(response: Response): Promise<T> {
   if (!response.ok) throw await problemOf(response);
@@ -66,7 +78,16 @@ export async function post<T>(path: string, body: unknown = {}): Promise<T> {
 export const put = async <T>(path: string, body: unknown): Promise<T> =>
   json<T>(await send(path, { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) }));
 
-/** The path of a key: slashes stay, so that addresses look as people write them. */
-export function keyPath(prefix: string, bucket: string, key: string): string {
-  return `${prefix}/${encodeURIComponent(bucket)}/${key.split('/').map(encodeURIComponent).join('/')}`;
+export const del = async <T>(path: string): Promise<T> => json<T>(await send(path, { method: 'DELETE' }));
+
+/** Browsers resolve "." and ".." in a path, even if encoded, so nodes take "~." and "~.." for these buckets. */
+export const bucketPath = (prefix: string, bucket: string) => `${prefix}/${/^\.\.?$/.test(bucket) ? '~' : ''}${encodeURIComponent(bucket)}`;
+
+/** A key goes into the path as people write it, unless a browser or a proxy could rewrite it there: then into the query. */
+export function keyPath(prefix: string, name: KeyName): string {
+  const start = bucketPath(prefix, name.bucket);
+  const segments = name.key?.split('/');
+  if (segments?.every((segment) => !/^\.{0,2}$/.test(segment))) return `${start}/${segments.map(encodeURIComponent).join('/')}`;
+  const escape = (byte: number) => (/[\w.-]/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`);
+  return `${start}/?key=${Array.from(keyBytes(name), escape).join('')}`;
 }

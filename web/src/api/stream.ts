@@ -4,10 +4,13 @@
 // has it and passes on what comes; when that tab closes or is hidden for long, the lock goes to another.
 
 import type { Message } from '../model/live';
+import { eventParser } from '../model/sse';
+import { send } from './client';
 
 const topics = 'overview,metrics,events';
-const events = ['snapshot', 'patch', 'sample', 'fact', 'resync', 'bye'] as const;
+const events = ['snapshot', 'patch', 'sample', 'fact', 'resync', 'bye'];
 const hidden_ms = 30_000;
+const reconnect_ms = 2000;
 const retry_ms = 15_000;
 
 export interface Stream {
@@ -16,54 +19,61 @@ export interface Stream {
   close(): void;
 }
 
-/** Calls `take` with every message, wherever it came in. `whole` gives the state for tabs that come later. */
-export function openStream(take: (message: Message) => void, whole: () => Message | null): Stream | null {
-  // Without a lock (pages of another machine without TLS) tabs could not agree: they ask instead.
-  if (!('locks' in navigator) || !('BroadcastChannel' in window) || !('EventSource' in window)) return null;
+/** Passes on the node's events, and reconnects after the last one, until `signal` aborts. */
+async function listen(pass: (message: Message) => void, signal: AbortSignal): Promise<void> {
+  for (let last = ''; !signal.aborted; ) {
+    let refused = false;
+    try {
+      const response = await send(`/v1/events?topics=${topics}`, { signal, headers: { Accept: 'text/event-stream', ...(last && { 'Last-Event-ID': last }) } });
+      refused = !response.ok;
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      const parse = eventParser();
+      for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+        for (const { event, data, id } of parse(piece.value)) {
+          last = id || last;
+          if (events.includes(event)) pass({ event, data: JSON.parse(data || 'null') } as Message);
+        }
+      }
+    } catch {
+      // A broken connection is handled like one that ended.
+    }
+    if (signal.aborted) return;
+    pass({ event: 'lost', data: null });
+    await new Promise((done) => setTimeout(done, refused ? retry_ms : reconnect_ms));
+  }
+}
 
-  const channel = new BroadcastChannel('ouro-events');
-  let source: EventSource | null = null;
+/** Calls `take` with every message, wherever it came in. `whole` gives the state for tabs that come later.
+ * Only tabs with the same `credential`, which is not a secret, share a stream. */
+export function openStream(credential: string, take: (message: Message) => void, whole: () => Message | null): Stream | null {
+  // Without a lock (pages of another machine without TLS) tabs could not agree: they ask instead.
+  if (!('locks' in navigator) || !('BroadcastChannel' in window)) return null;
+
+  const name = `ouro-events-${credential}`;
+  const channel = new BroadcastChannel(name);
+  let source: AbortController | null = null;
   let waiting: AbortController | null = null;
   let release: (() => void) | null = null;
-  let timer = 0;
 
   const pass = (message: Message) => {
     channel.postMessage(message);
     take(message);
   };
 
-  const listen = () => {
-    source = new EventSource(new URL(`../v1/events?topics=${topics}`, location.href.replace(/[?#].*/, '')));
-    for (const event of events)
-      source.addEventListener(event, ({ data }) => pass({ event, data: JSON.parse(data || 'null') } as Message));
-    // While it is CONNECTING the browser tries again by itself, with the id of the last event.
-    source.onerror = () => {
-      pass({ event: 'lost', data: null });
-      if (source?.readyState === EventSource.CLOSED) again(retry_ms);
-    };
-  };
-
-  const again = (after: number) => {
-    source?.close();
-    source = null;
-    clearTimeout(timer);
-    timer = window.setTimeout(() => release && listen(), after);
-  };
-
   const join = () => {
     if (waiting) return;
     waiting = new AbortController();
     navigator.locks
-      .request('ouro-events', { signal: waiting.signal }, () => new Promise<void>((done) => {
+      .request(name, { signal: waiting.signal }, () => new Promise<void>((done) => {
         release = done;
-        listen();
+        source = new AbortController();
+        void listen(pass, source.signal);
       }))
       .catch(() => {}); // given up while waiting
   };
 
   const leave = () => {
-    clearTimeout(timer);
-    source?.close();
+    source?.abort();
     source = null;
     if (release) release();
     else waiting?.abort();
@@ -87,6 +97,7 @@ export function openStream(take: (message: Message) => void, whole: () => Messag
   return {
     refresh: () => channel.postMessage('state?'),
     close: () => {
+      clearTimeout(hidden);
       leave();
       channel.close();
       document.removeEventListener('visibilitychange', changed);

@@ -291,6 +291,27 @@ export interface Sibling {
   last_modified: string;
   value?: string;
   value_base64?: string;
+  content_type_base64?: string;
+  expires?: string;
+  meta?: Record<string, string>;
+  meta_base64?: string;
+  lease?: string;
+}
+
+export interface Shard {
+  shard: number;
+  state: 'ok' | 'moving' | 'unavailable';
+  leader: string | null;
+  term: number | null;
+  voters: string[] | null;
+  learners: string[] | null;
+  bytes: number | null;
+  prepared: number | null;
+}
+
+export interface Locks {
+  locks: { name: string; lease?: string; token?: string; waiters: number; user?: string }[];
+  more: boolean;
 }
 
 export type AntiEntropy = NodeDocuments<{

@@ -1,28 +1,40 @@
 // Reading and writing one key.
 
-import { keyPath, problemOf, send } from './client';
-import type { Sibling } from './types';
+import { byteString, bytesOf, decodeMeta, encodeMeta, exactText, fromBase64, toBase64, utf8, type Bytes, type Meta } from '../model/bytes';
+import { keyPath, Problem, problemFrom, problemOf, send } from './client';
+import type { KeyName, Sibling } from './types';
 
 export interface Version {
   etag: string;
   type: string;
   modified: string;
-  bytes: Uint8Array<ArrayBuffer>;
+  /** RFC 3339; empty if the value is permanent. */
+  expires: string;
+  bytes: Bytes;
   /** Of the whole value; more than `bytes` when that is only its beginning. */
   size: number;
 }
 
 export interface Found {
   versions: Version[];
-  /** Sent with a write, it says what that replaces. */
+  /** Sent with a write, it says what that replaces. Strong buckets have none. */
   context: string;
   replicas: string;
+}
+
+/** What is stored with a value, and must survive an edit. */
+export interface Attributes {
+  type: Bytes;
+  meta: Meta;
+  /** When the value expires, on the scale of Date.now(); Infinity: never. Absent: the bucket's TTL applies. */
+  deadline?: number;
+  lease?: string;
 }
 
 export const shown_max = 64 * 1024;
 
 /** At most `max` bytes; the rest is not fetched. */
-async function beginning(response: Response, max: number): Promise<Uint8Array<ArrayBuffer>> {
+async function beginning(response: Response, max: number): Promise<Bytes> {
   const reader = response.body?.getReader();
   const parts: Uint8Array[] = [];
   for (let size = 0; reader && size < max; ) {
@@ -35,15 +47,15 @@ async function beginning(response: Response, max: number): Promise<Uint8Array<Ar
   return new Uint8Array(await new Blob(parts as BlobPart[]).slice(0, max).arrayBuffer());
 }
 
-function versionOf({ value, value_base64 = '', etag, content_type, last_modified }: Sibling): Version {
-  const bytes = value === undefined ? Uint8Array.from(atob(value_base64), (c) => c.charCodeAt(0)) : new TextEncoder().encode(value);
-  return { etag, type: content_type, modified: last_modified, bytes, size: bytes.length };
+function versionOf({ value, value_base64, etag, content_type, last_modified, expires = '' }: Sibling): Version {
+  const bytes = bytesOf(value, value_base64);
+  return { etag, type: content_type, modified: last_modified, expires, bytes, size: bytes.length };
 }
 
 /** No versions: the key does not exist. `max`: how much of a value is wanted. */
-export async function read(bucket: string, key: string, max = shown_max): Promise<Found> {
-  const response = await send(keyPath('/v1/kv', bucket, key));
-  const field = (name: string) => response.headers.get(name) ?? '';
+export async function read(name: KeyName, max = shown_max): Promise<Found> {
+  const response = await send(keyPath('/v1/kv', name));
+  const field = (header: string) => response.headers.get(header) ?? '';
   const rest = { context: field('Ouro-Context'), replicas: field('Ouro-Replicas') };
   if (response.status === 404) return { versions: [], ...rest };
   if (response.status === 300) {
@@ -51,14 +63,89 @@ export async function read(bucket: string, key: string, max = shown_max): Promis
     return { versions: values.map(versionOf), ...rest };
   }
   if (!response.ok) throw await problemOf(response);
-  const bytes = await beginning(response, max);
-  const size = Number(field('Content-Length')) || bytes.length;
-  return { versions: [{ etag: field('ETag').replaceAll('"', ''), type: field('Content-Type'), modified: field('Last-Modified'), bytes, size }], ...rest };
+  // Content-Length is that of the compressed value if there is a Content-Encoding.
+  const bytes = await beginning(response, max + 1);
+  const size = bytes.length <= max ? bytes.length : field('Content-Encoding') ? Infinity : Number(field('Content-Length')) || Infinity;
+  const version = { etag: field('ETag').replaceAll('"', ''), type: field('Content-Type'), modified: field('Last-Modified'), expires: field('Ouro-Expires') };
+  return { versions: [{ ...version, bytes: bytes.slice(0, max), size }], ...rest };
 }
 
-export async function write(bucket: string, key: string, body: BodyInit | null, type: string, context: string): Promise<void> {
-  const headers: Record<string, string> = body === null ? {} : { 'Content-Type': type };
-  if (context) headers['Ouro-Context'] = context;
-  const response = await send(keyPath('/v1/kv', bucket, key), { method: body === null ? 'DELETE' : 'PUT', headers, body });
+/** One batch operation. Unlike headers, a batch carries any metadata unchanged. */
+async function operate(op: string, { bucket, key, key_base64 }: KeyName, fields: object = {}) {
+  const body = JSON.stringify({ ops: [{ op, bucket, key, key_base64, ...fields }] });
+  const response = await send('/v1/batch', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body });
+  if (!response.ok) throw await problemOf(response);
+  const [result] = (await response.json()).results as (Sibling & { status: number; values?: Sibling[] })[];
+  if (result.status > 300) throw problemFrom(result.status, result);
+  return { result, date: Date.parse(response.headers.get('Date') ?? '') || Date.now() };
+}
+
+const changed = () => new Problem(412, 'precondition_failed', 'the key has changed since it was read, so nothing was written; refresh it');
+
+/** The value with this ETag and all that is stored with it. Throws if it has been replaced. */
+export async function readExactly(name: KeyName, etag: string): Promise<Attributes & { bytes: Bytes }> {
+  const { result, date } = await operate('get', name);
+  const value = (result.values ?? [result]).find((one) => one.etag === etag);
+  if (!value) throw changed();
+  return {
+    bytes: bytesOf(value.value, value.value_base64),
+    type: bytesOf(value.content_type, value.content_type_base64),
+    meta: value.meta_base64 ? decodeMeta(fromBase64(value.meta_base64)) : Object.entries(value.meta ?? {}).map(([item, text]) => [item, utf8(text)]),
+    // Measured by the node's clock, because the browser's may be wrong.
+    deadline: value.expires ? Date.now() + Date.parse(value.expires) - date : Infinity,
+    lease: value.lease,
+  };
+}
+
+function ttlOf({ deadline }: Attributes): number | undefined {
+  if (deadline === undefined) return undefined;
+  if (deadline <= Date.now()) throw new Problem(409, 'expired', 'the value has expired in the meantime, so nothing was written');
+  return deadline === Infinity ? 0 : Math.ceil((deadline - Date.now()) / 1000);
+}
+
+/** A strong bucket takes the write only if the key is still as it was found. */
+async function sendIfUnchanged(name: KeyName, { versions }: Found, init: RequestInit, headers = new Headers()): Promise<void> {
+  if (versions.length) headers.set('If-Match', `"${versions[0].etag}"`);
+  else headers.set('If-None-Match', '*');
+  const response = await send(keyPath('/v1/kv', name), { ...init, headers });
+  if (response.status === 412) throw changed();
+  if (!response.ok) throw await problemOf(response);
+}
+
+function headersOf(attributes: Attributes): Headers {
+  const fields: [string, string][] = attributes.meta.map(([item, value]) => [`Ouro-Meta-${item}`, byteString(value)]);
+  const ttl = ttlOf(attributes);
+  fields.push(['Content-Type', byteString(attributes.type)]);
+  if (ttl !== undefined) fields.push(['Ouro-TTL', String(ttl)]);
+  if (attributes.lease) fields.push(['Ouro-Lease', attributes.lease]);
+  const headers = new Headers();
+  for (const [header, value] of fields) {
+    if (headers.has(header) || /[^\t -~\x80-\xff]|^[ \t]|[ \t]$/.test(value))
+      throw new Problem(400, 'bad_meta', `${header} cannot be sent unchanged as a header, so nothing was written`);
+    headers.set(header, value);
+  }
+  return headers;
+}
+
+/** Replaces what was found. A stored digest is dropped, because it may describe other bytes. */
+export async function write(name: KeyName, found: Found, bytes: Bytes, given: Attributes): Promise<void> {
+  const attributes = { ...given, meta: given.meta.filter(([item]) => !item.startsWith(':')) };
+  if (!found.context) return sendIfUnchanged(name, found, { method: 'PUT', body: bytes }, headersOf(attributes));
+  const type = exactText(attributes.type);
+  const meta = Object.fromEntries(attributes.meta.map(([item, value]) => [item, exactText(value)]));
+  const plain = Object.entries(meta).filter(([item, text]) => text !== null && /^[\w!#$%&'*+.^`|~-]+$/.test(item)).length === attributes.meta.length;
+  await operate('put', name, {
+    context: found.context,
+    value_base64: toBase64(bytes),
+    ttl: ttlOf(attributes),
+    ...(type === null ? { content_type_base64: toBase64(attributes.type) } : { content_type: type }),
+    ...(plain ? { meta } : { meta_base64: toBase64(encodeMeta(attributes.meta)) }),
+  });
+}
+
+/** Deletes what was found, and nothing that was written since. */
+export async function remove(name: KeyName, found: Found): Promise<void> {
+  if (!found.context) return sendIfUnchanged(name, found, { method: 'DELETE' });
+  const response = await send(keyPath('/v1/kv', name), { method: 'DELETE', headers: { 'Ouro-Context': found.context } });
   if (!response.ok) throw await problemOf(response);
 }

@@ -91,7 +91,6 @@ export function invent(size: string): Transport {
   const members = inventedMembers(ring);
   const random = numbers(11);
   const answers: Record<string, () => unknown> = {
-    '/': () => ({ name: 'ouro' }),
     '/v1/ring': () => ring,
     '/v1/cluster': () => members,
     '/v1/arcs': () => inventedArcs(ring),

@@ -1,5 +1,7 @@
 // What a value looks like to people. Bytes are shown, never run.
 
+import { exactText } from './bytes';
+
 export type Look = 'text' | 'json' | 'hex' | 'image';
 
 export function isText(bytes: Uint8Array): boolean {
@@ -28,13 +30,38 @@ export function hex(bytes: Uint8Array): string {
   return lines.join('\n');
 }
 
-/** Indented, or as it is when it is no JSON (or only the beginning of some). */
+/** Indented, or as it is when it is no JSON (or only the beginning of some). Only white space changes: parsing and
+ * printing would round large numbers, reorder fields and drop repeated ones. */
 export function indented(text: string): string {
+  const depth_max = 40;
   try {
-    return JSON.stringify(JSON.parse(text), null, 2);
+    JSON.parse(text);
   } catch {
     return text;
   }
+  let depth = 0;
+  const newLine = () => `\n${'  '.repeat(Math.min(depth, depth_max))}`;
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|\s+/g, (token) => {
+    if (token[0] === '"') return token;
+    if (token === '{' || token === '[') return (++depth, token + newLine());
+    if (token === '}' || token === ']') return (--depth, newLine() + token);
+    return token === ',' ? `,${newLine()}` : token === ':' ? ': ' : token.replace(/\s/g, '');
+  });
+}
+
+export interface EditableText {
+  /** With line feeds only, as a text area holds it. */
+  text: string;
+  lineEnd: '\n' | '\r\n';
+}
+
+/** Null if a text area could not give the same bytes back: they are not text, or their line endings are mixed. */
+export function editableText(bytes: Uint8Array): EditableText | null {
+  const exact = exactText(bytes);
+  if (exact === null || exact.includes('\0')) return null;
+  const lineEnd = exact.includes('\r') ? '\r\n' : '\n';
+  const text = exact.replace(/\r\n?/g, '\n');
+  return text.replaceAll('\n', lineEnd) === exact ? { text, lineEnd } : null;
 }
 
 /** The lines of `text`, and which of them some other text does not have. */

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Problem } from '../api/client';
+import { may } from '../session';
 import { mayWrite } from '../state';
 
 type Children = { children?: ComponentChildren };
@@ -168,12 +169,13 @@ export function Select<Value extends string>({ label, value, choices, onChange, 
 }
 
 /** A button that does something on the node, and says so when it could not. Not there for readers. What cannot be
- * taken back asks `sure`, and wants to be pressed again. */
-export function Act({ children, run, kind, disabled, sure }: Children & { run: () => Promise<unknown>; kind?: string; disabled?: boolean; sure?: string }) {
+ * taken back asks `sure`, and wants to be pressed again. `allowed`: whether the user has the grant for it; by default,
+ * the one to change the cluster. */
+export function Act({ children, run, kind, disabled, sure, allowed = may('cluster') }: Children & { run: () => Promise<unknown>; kind?: string; disabled?: boolean; sure?: string; allowed?: boolean }) {
   const [asks, setAsks] = useState(false);
   const [busy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
-  if (!mayWrite.value) return null;
+  if (!mayWrite.value || !allowed) return null;
   const press = async () => {
     setAsks(!!sure && !asks);
     if (sure && !asks) return;

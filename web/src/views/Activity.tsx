@@ -2,15 +2,19 @@
 
 import { useState } from 'preact/hooks';
 import type { Fact, HotKeys, KeyName, Slow } from '../api/types';
+import { keyText } from '../model/bytes';
 import { clock, count, micros } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Panel, Refusal, Select, Sign, Switch, Table, type Mood } from '../parts/basic';
 import { adjust, href, place } from '../router';
+import { mayKey } from '../session';
 import { cluster, live } from '../state';
 import { Log } from './Log';
 
-const nameOf = ({ bucket, key, key_base64 }: KeyName) => `${bucket}/${key ?? `(base64) ${key_base64}`}`;
-const linkTo = (name: KeyName) => (name.key === undefined ? nameOf(name) : <a href={href('data', { bucket: name.bucket, key: name.key })}>{nameOf(name)}</a>);
+// A node leaves out the keys that the user may not list.
+const isHidden = ({ key, key_base64 }: KeyName) => key === undefined && key_base64 === undefined;
+const nameOf = (name: KeyName) => `${name.bucket}/${isHidden(name) ? '(hidden)' : keyText(name)}`;
+const linkTo = (name: KeyName) => (isHidden(name) || !mayKey('read', name) ? nameOf(name) : <a href={href('data', { bucket: name.bucket, key: name.key, key_base64: name.key_base64 })}>{nameOf(name)}</a>);
 
 function Events() {
   const [kind, setKind] = useState('');
@@ -66,14 +70,14 @@ function Hot() {
   const { data, problem } = useAsked<HotKeys>('/v1/hot-keys', 3000);
   const sums = new Map<string, HotKeys['nodes'][number]['keys'] extends (infer Key)[] | undefined ? Key : never>();
   for (const key of (data?.nodes ?? []).flatMap(({ keys = [] }) => keys))
-    sums.set(key.name, { ...key, requests: key.requests + (sums.get(key.name)?.requests ?? 0) });
+    sums.set(nameOf(key), { ...key, requests: key.requests + (sums.get(nameOf(key))?.requests ?? 0) });
   return (
     <Panel title="Hot keys" wide>
       {!data ? <Refusal problem={problem} what="hot keys" /> : (
         <Table
           label="Hot keys"
           rows={[...sums.values()].sort((a, b) => b.requests - a.requests).slice(0, 20)}
-          id={(row) => row.name}
+          id={nameOf}
           empty="No hot keys."
           columns={[
             { name: 'Key', cell: linkTo },

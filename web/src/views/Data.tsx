@@ -1,12 +1,16 @@
 // Which keys are there?
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { get, keyPath } from '../api/client';
-import type { Bucket, Item, Listing, UsedBuckets } from '../api/types';
+import { bucketPath, get } from '../api/client';
+import type { Bucket, KeyName, Listing, UsedBuckets } from '../api/types';
+import { keyText } from '../model/bytes';
 import { bytes, clock, unknown } from '../model/format';
-import { useAsked } from '../parts/asked';
+import { grantsFor } from '../model/permissions';
+import { useAsked, type Asked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table } from '../parts/basic';
 import { go, href, place } from '../router';
+import { identity, may, mayKey } from '../session';
+import { StrongBucket } from './StrongBucket';
 import { Value } from './Value';
 
 const page = 100;
@@ -14,9 +18,12 @@ const page = 100;
 /** Writes spaces as %20, because a node may be configured to read + literally. */
 const encoded = (query: URLSearchParams) => String(query).replaceAll('+', '%20');
 
-function Buckets({ chosen }: { chosen: string }) {
-  const { data, problem } = useAsked<{ defaults: Bucket; buckets: Bucket[] }>('/v1/buckets', 10_000);
-  const { buckets: used = [], more, partial } = useAsked<UsedBuckets>('/v1/used-buckets', 10_000).data ?? {};
+type BucketList = { defaults: Bucket; buckets: Bucket[] };
+
+function Buckets({ chosen, configured: { data, problem } }: { chosen: string; configured: Asked<BucketList> }) {
+  const { buckets: written = [], more, partial } = useAsked<UsedBuckets>(may('monitor') ? '/v1/used-buckets' : null, 10_000).data ?? {};
+  const granted = identity.value.grants.flatMap(({ bucket }) => (bucket && bucket !== '*' ? [bucket] : []));
+  const used = [...new Set([...written.map((bucket) => bucket.name), ...granted])].map((bucket) => ({ name: bucket }));
   const [name, setName] = useState('');
   const open = (event: Event) => {
     event.preventDefault();
@@ -64,13 +71,21 @@ async function fullPage(path: string): Promise<Listing> {
   return { ...last, items, partial };
 }
 
-const nameOf = (item: Item) => item.key ?? `(base64) ${item.key_base64}`;
+/** The prefixes to which the user's scans of a bucket are limited; none if they are not. */
+function listablePrefixes(bucket: string): string[] {
+  const grants = grantsFor(identity.value, 'list', bucket);
+  return grants.some(({ prefix, prefix_base64 }) => !prefix && !prefix_base64) ? [] : [...new Set(grants.flatMap(({ prefix }) => prefix ?? []))];
+}
 
-function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: string; chosen?: string }) {
+function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const [partial, setPartial] = useState(false);
   const query = new URLSearchParams({ limit: String(page), ...(partial && { partial: '1' }), ...(prefix && { prefix }), ...(cursors.length && { cursor: cursors[cursors.length - 1] }) });
-  const { data, problem } = useAsked<Listing>(`${keyPath('/v1/kv', bucket, '').slice(0, -1)}?${encoded(query)}`, 0, fullPage);
+  const { data, problem } = useAsked<Listing>(`${bucketPath('/v1/kv', bucket)}?${encoded(query)}`, 0, fullPage);
+  const link = ({ key, key_base64 }: Omit<KeyName, 'bucket'>) => {
+    const text = keyText({ key, key_base64 });
+    return mayKey('read', { bucket, key, key_base64 }) ? <a href={href('data', { bucket, prefix, key, key_base64 })}>{text}</a> : text;
+  };
   const filter = (event: Event) => {
     setCursors([]);
     go('data', { bucket, prefix: (event.currentTarget as HTMLInputElement).value });
@@ -84,17 +99,18 @@ function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: string; chos
           {data?.more && data.cursor && <button type="button" onClick={() => setCursors([...cursors, data.cursor!])}>Next {page}</button>}
         </div>
       </div>
+      {prefixes.length > 1 && <p>Your prefixes: {prefixes.map((own) => <a key={own} class="chip" href={href('data', { bucket, prefix: own })}>{own}</a>)}</p>}
       {data?.partial && <Sign mood="warning">Partial result: keys may be missing, and deleted keys may appear.</Sign>}
       {!data && problem?.code === 'quorum_not_met' && <button type="button" onClick={() => setPartial(true)}>Show partial results</button>}
       {!data ? <Refusal problem={problem} what="scans" /> : (
         <Table
           label={`Keys of ${bucket}`}
           rows={data.items}
-          id={nameOf}
-          chosen={(item) => item.key === chosen}
+          id={({ key, key_base64 }) => JSON.stringify([key, key_base64])}
+          chosen={(item) => item.key === chosen?.key && item.key_base64 === chosen?.key_base64}
           empty="No matching keys."
           columns={[
-            { name: 'Key', by: nameOf, cell: (item) => (item.key === undefined ? nameOf(item) : <a href={href('data', { bucket, prefix, key: item.key })}>{item.key}</a>) },
+            { name: 'Key', by: keyText, cell: link },
             { name: 'Size', number: true, by: (item) => item.size, cell: (item) => bytes(item.size) },
             { name: 'Written', by: (item) => item.last_modified, cell: (item) => <time title={item.last_modified}>{clock(item.last_modified)}</time> },
             { name: 'Type', by: (item) => item.content_type, cell: (item) => (item.siblings ? <Sign mood="warning">{item.siblings} siblings</Sign> : item.content_type) },
@@ -106,21 +122,31 @@ function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: string; chos
 }
 
 export function Data() {
-  const { bucket = '', prefix = '', key } = place.value.query;
+  const { bucket = '', prefix: typed, key, key_base64 } = place.value.query;
+  const configured = useAsked<BucketList>('/v1/buckets', 10_000);
+  const strong = configured.data?.buckets.some(({ name, conflict }) => name === bucket && conflict === 'strong');
+  const prefixes = listablePrefixes(bucket);
+  const prefix = typed ?? prefixes[0] ?? '';
+  const isBase64 = /^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}[A-Za-z\d+/=]=|[A-Za-z\d+/]{4})$/.test(key_base64 ?? '');
+  const name: KeyName | null = bucket && key ? { bucket, key } : bucket && isBase64 ? { bucket, key_base64 } : null;
   const back = useRef<HTMLAnchorElement>(null);
   // On a narrow screen the value replaces the lists, so the position in the list must not carry over.
   useEffect(() => {
     if (back.current?.offsetParent) scrollTo(0, 0);
-  }, [bucket, key]);
+  }, [bucket, key, key_base64]);
   return (
-    <div class={bucket && key ? 'data open' : 'data'}>
+    <div class={name ? 'data open' : 'data'}>
       <h1 class="unseen">Data</h1>
       <div class="stack">
-        <Buckets chosen={bucket} />
-        {bucket && <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} chosen={key} />}
+        <Buckets chosen={bucket} configured={configured} />
+        {bucket && (may('list', bucket)
+          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} />
+          : <p class="quiet">Your roles do not allow listing the keys of {bucket}.</p>)}
       </div>
-      {bucket && key && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
-      {bucket && key ? <Value key={`${bucket}/${key}`} bucket={bucket} name={key} /> : <p class="quiet">Select a key to see its value.</p>}
+      {name && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
+      {name ? <Value key={JSON.stringify(name)} name={name} />
+        : strong ? <StrongBucket key={bucket} bucket={bucket} />
+        : may('read') && <p class="quiet">Select a key to see its value.</p>}
     </div>
   );
 }

@@ -7,6 +7,7 @@ import { quoted } from '../model/value';
 import { useAsked, type Asked } from '../parts/asked';
 import { Command, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
+import { mayKey } from '../session';
 
 /** "cities/lisbon/old town" as a bucket and a key; null until there are both. */
 export function splitName(name = ''): [string, string] | null {
@@ -16,7 +17,7 @@ export function splitName(name = ''): [string, string] | null {
 
 export function useLocated(name: string | undefined): Asked<Located> {
   const parts = splitName(name);
-  return useAsked<Located>(parts && keyPath('/v1/ring/locate', ...parts));
+  return useAsked<Located>(parts && keyPath('/v1/ring/locate', { bucket: parts[0], key: parts[1] }));
 }
 
 /** `shown`: the etags that a read answers; what else a replica has has ended or lost. */
@@ -51,11 +52,13 @@ function Replicas({ replicas, shown }: { replicas: KeyReplica[]; shown: string[]
 
 export function LocatedKey({ name, located }: { name: string; located: Asked<Located> }) {
   const parts = splitName(name);
-  const debug = useAsked<KeyDebug>(parts && located.data ? keyPath('/v1/debug/key', ...parts) : null, 2000);
+  const key = parts && { bucket: parts[0], key: parts[1] };
+  const readable = key && mayKey('read', key);
+  const debug = useAsked<KeyDebug>(readable && located.data ? keyPath('/v1/debug/key', key) : null, 2000);
   if (!parts) return <Panel title="Locate"><p>Enter a bucket and a key, such as <kbd>cities/lisbon</kbd>.</p></Panel>;
   const { data, problem } = located;
   return (
-    <Panel title={name} aside={<a href={href('data', { bucket: parts[0], key: parts[1] })}>Open value</a>}>
+    <Panel title={name} aside={readable && <a href={href('data', { bucket: parts[0], key: parts[1] })}>Open value</a>}>
       {!data ? <Refusal problem={problem} what="key placement" /> : (
         <>
           <p class="token"><b>{data.token[0]}</b><code>{data.token.slice(1)}</code> is in arc <b>{data.arc}</b>, stored on <b>{data.preference_list.join(', ')}</b>.</p>

@@ -8,6 +8,7 @@ import { useAsked } from '../parts/asked';
 import { Refusal, Select, Switch } from '../parts/basic';
 import { Chart } from '../parts/Chart';
 import { adjust, place } from '../router';
+import { may, token } from '../session';
 import { live, overview } from '../state';
 import { marksOf, Traffic } from './Traffic';
 
@@ -56,7 +57,8 @@ export function Metrics() {
       <div class="tools">
         <Switch label="Time" value={span as 'live' | 'hours'} choices={[...spans]} onChange={(value) => adjust({ span: value })} />
         <Select label="Node" value={node} choices={[{ value: '', label: 'all nodes' }, ...names]} onChange={(value) => adjust({ node: value })} />
-        <a href="../metrics">Prometheus metrics</a>
+        {/* A link cannot carry the token. */}
+        {may('metrics') && !token && <a href="../metrics">Prometheus metrics</a>}
       </div>
       {!past.data && <Refusal problem={past.problem} what="history" />}
       <Traffic moments={moments} facts={live.value.facts} node={node} />

@@ -9,6 +9,7 @@ import { ringPieces } from '../model/pieces';
 import { lists, ringOf } from '../model/ring';
 import { Act, Panel, Refusal, Select, Sign, Table } from '../parts/basic';
 import { Ring } from '../ring/Ring';
+import { may } from '../session';
 import { cluster, mayWrite, ring, soon } from '../state';
 import { actionText, Progress } from './Transfers';
 
@@ -78,7 +79,7 @@ function Pictures({ document, plan }: { document: RingDocument; plan: Document }
 
 function Commit({ plan, word }: { plan: Document; word: string }) {
   const [typed, setTyped] = useState('');
-  if (!mayWrite.value) return null;
+  if (!mayWrite.value || !may('cluster')) return null;
   return (
     <div class="tools commit">
       <label class="field"><span>To confirm, type <b>{word}</b> (the start of the cluster ID)</span><input value={typed} size={8} onInput={(event) => setTyped(event.currentTarget.value)} /></label>

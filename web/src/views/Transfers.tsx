@@ -6,6 +6,7 @@ import { bytes, count, duration, listed, plural, unknown } from '../model/format
 import { useAsked } from '../parts/asked';
 import { Act, Bar, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
+import { may } from '../session';
 import { cluster, soon } from '../state';
 
 const phases = [
@@ -50,7 +51,7 @@ function Moving() {
   const rows = (data?.nodes ?? []).flatMap(({ node, incoming = [] }) => incoming.map((row) => ({ to: node, ...row })));
   return (
     <Panel title="Rebalancing" wide>
-      {change ? <Progress change={change} /> : <p>No change is running. <a href={href('plan')}>Plan a change</a></p>}
+      {change ? <Progress change={change} /> : <p>No change is running. {may('cluster') && <a href={href('plan')}>Plan a change</a>}</p>}
       {change && remaining && remaining.arcs > 0 && <p>Remaining: {remaining.nodes.map((left) => `${plural(left.arcs, 'arc')}${left.bytes === null ? '' : ` (${bytes(left.bytes)})`} for ${left.node}`).join(', ')}{remaining.seconds !== null && `; about ${duration(remaining.seconds)}`}.</p>}
       {!data ? <Refusal problem={problem} what="transfers" /> : rows.length > 0 && (
         <Table

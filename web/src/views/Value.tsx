@@ -1,13 +1,16 @@
 // One key: its value, or its siblings side by side until somebody says which is right.
 
 import { useEffect, useState } from 'preact/hooks';
-import { keyPath, type Problem } from '../api/client';
-import { read, write, type Found, type Version } from '../api/values';
+import { addressOf, keyPath, type Problem } from '../api/client';
+import type { KeyName } from '../api/types';
+import { read, readExactly, remove, write, type Attributes, type Found, type Version } from '../api/values';
+import { keyText, utf8, type Bytes } from '../model/bytes';
 import { bytes, clock, version as versionText } from '../model/format';
-import { differing, hex, indented, isText, lookOf, quoted, type Look } from '../model/value';
+import { differing, editableText, hex, indented, isText, lookOf, quoted, type Look } from '../model/value';
 import { Act, Command, Panel, Refusal, Sign, Switch } from '../parts/basic';
 import { href } from '../router';
-import { editing, mayWrite } from '../state';
+import { may, mayKey, token } from '../session';
+import { ValueEditor, type Draft } from './ValueEditor';
 
 const textOf = ({ bytes: data, type }: Version, look = lookOf(type, data)) => {
   if (look === 'hex') return hex(data.subarray(0, 4096));
@@ -15,33 +18,51 @@ const textOf = ({ bytes: data, type }: Version, look = lookOf(type, data)) => {
   return look === 'json' ? indented(text) : text;
 };
 
-function Picture({ bucket, name, type }: { bucket: string; name: string; type: string }) {
+const isEditable = (version: Version) => version.size === version.bytes.length && editableText(version.bytes) !== null;
+
+/** An object URL of the whole value. A link to the node would not carry the token. */
+async function fetchWhole(name: KeyName, type: string): Promise<string> {
+  const { versions: [version] } = await read(name, Infinity);
+  if (!version) throw new Error('the key no longer exists');
+  return URL.createObjectURL(new Blob([version.bytes], { type }));
+}
+
+function Picture({ name, type }: { name: KeyName; type: string }) {
   const [address, setAddress] = useState('');
   useEffect(() => {
     let made = '';
-    read(bucket, name, 8 << 20).then(({ versions }) => {
-      made = URL.createObjectURL(new Blob([versions[0].bytes], { type }));
-      setAddress(made);
-    }, () => {});
+    fetchWhole(name, type).then((url) => setAddress((made = url)), () => {});
     return () => URL.revokeObjectURL(made);
   }, []);
-  return address ? <img src={address} alt={name} /> : null;
+  return address ? <img src={address} alt={keyText(name)} /> : null;
 }
 
-function Shown({ bucket, name, version }: { bucket: string; name: string; version: Version }) {
+function Download({ name }: { name: KeyName }) {
+  const [problem, setProblem] = useState('');
+  const save = (url: string) => {
+    Object.assign(document.createElement('a'), { href: url, download: name.key ?? 'value' }).click();
+    setTimeout(() => URL.revokeObjectURL(url), 60_000);
+  };
+  const press = () => fetchWhole(name, 'application/octet-stream').then(save, (error: Error) => setProblem(error.message));
+  return <><button type="button" class="link" onClick={press}>Download</button> {problem && <Sign mood="bad">{problem}</Sign>}</>;
+}
+
+function Shown({ name, version }: { name: KeyName; version: Version }) {
   const best = lookOf(version.type, version.bytes);
   const [look, setLook] = useState<Look>(best);
   const looks: Look[] = [...(best === 'image' ? ['image' as const] : []), ...(isText(version.bytes) ? ['text' as const, 'json' as const] : []), 'hex'];
   return (
     <>
       <Switch label="Format" value={look} onChange={setLook} choices={looks.map((value) => ({ value, label: value === 'json' ? 'JSON' : value }))} />
-      {look === 'image' ? <Picture bucket={bucket} name={name} type={version.type} /> : <pre tabIndex={0} role="group" aria-label="Value">{textOf(version, look)}</pre>}
-      {version.size > version.bytes.length && <p class="quiet">Showing the first {bytes(version.bytes.length)} of {bytes(version.size)}. <a href={`..${keyPath('/v1/kv', bucket, name)}`} download={name}>Download</a></p>}
+      {look === 'image' ? <Picture name={name} type={version.type} /> : <pre tabIndex={0} role="group" aria-label="Value">{textOf(version, look)}</pre>}
+      {version.size > version.bytes.length && <p class="quiet">Showing the first {bytes(version.bytes.length)}. <Download name={name} /></p>}
     </>
   );
 }
 
-function Siblings({ versions, onKeep, onMerge }: { versions: Version[]; onKeep: (version: Version) => Promise<void>; onMerge: (text: string) => void }) {
+type Choose = (version: Version) => Promise<void>;
+
+function Siblings({ versions, writable, onKeep, onMerge }: { versions: Version[]; writable: boolean; onKeep: Choose; onMerge: Choose }) {
   const texts = versions.map((version) => textOf(version));
   return (
     <>
@@ -53,7 +74,10 @@ function Siblings({ versions, onKeep, onMerge }: { versions: Version[]; onKeep: 
             <pre tabIndex={0} role="group" aria-label={`Value ${i + 1}`}>
               {differing(texts[i], texts.filter((_, other) => other !== i)).map(({ line, own }, row) => <span key={row} class={own ? 'own' : ''}>{line || ' '}</span>)}
             </pre>
-            <div class="buttons"><Act run={() => onKeep(version)}>Keep this value</Act>{mayWrite.value && <button type="button" onClick={() => onMerge(texts[i])}>Merge</button>}</div>
+            <div class="buttons">
+              <Act allowed={writable} run={() => onKeep(version)}>Keep this value</Act>
+              <Act allowed={writable && isEditable(version)} run={() => onMerge(version)}>Merge</Act>
+            </div>
           </article>
         ))}
       </div>
@@ -61,68 +85,67 @@ function Siblings({ versions, onKeep, onMerge }: { versions: Version[]; onKeep: 
   );
 }
 
-function Editor({ text, type, onSave, onEnd }: { text: string; type: string; onSave: (text: string, type: string) => Promise<void>; onEnd: () => void }) {
-  const [now, setNow] = useState(text);
-  const [kind, setKind] = useState(type);
-  useEffect(() => {
-    editing.value = true;
-    return () => void (editing.value = false);
-  }, []);
-  let trouble = '';
-  if (/json/.test(kind)) {
-    try {
-      JSON.parse(now);
-    } catch (error) {
-      trouble = `Invalid JSON: ${(error as Error).message}`;
-    }
-  }
+function summaryOf({ versions: [{ type, size, bytes: shown, modified, expires }], replicas }: Found): string {
+  const parts = [type, size === Infinity ? `more than ${bytes(shown.length)}` : bytes(size)];
+  if (modified) parts.push(`written ${new Date(modified).toLocaleString()}`);
+  if (expires) parts.push(`expires ${new Date(expires).toLocaleString()}`);
+  return `${parts.join(', ')}${replicas && `; ${replicas} replicas responded`}.`;
+}
+
+function Commands({ name, context }: { name: KeyName; context: string }) {
+  const authorization = token && '-H "Authorization: Bearer $OURO_TOKEN" ';
+  // Control characters in a pasted command would act on the terminal.
+  const typable = name.key !== undefined && keyText(name) === name.key;
   return (
-    <div class="editor">
-      <textarea aria-label="Value" rows={14} spellcheck={false} value={now} onInput={(event) => setNow(event.currentTarget.value)} />
-      {trouble && <p><Sign mood="warning">{trouble}</Sign></p>}
-      <div class="tools">
-        <label class="field"><span>Type</span><input value={kind} onInput={(event) => setKind(event.currentTarget.value)} /></label>
-        <div class="buttons"><Act kind="main" run={() => onSave(now, kind)}>Save</Act><button type="button" onClick={onEnd}>Cancel</button></div>
-      </div>
-    </div>
+    <>
+      <h3>Equivalent commands</h3>
+      <Command name="curl command" text={`curl ${authorization}${quoted(addressOf(keyPath('/v1/kv', name)).href)}`} />
+      {typable && <Command name="command" text={`ouro get ${[name.bucket, name.key!].some((word) => word.startsWith('-')) ? '-- ' : ''}${quoted(name.bucket)} ${quoted(name.key!)}`} />}
+      {context && <details><summary>Context</summary><p>Send this as <code>Ouro-Context</code> with a write to replace the values shown.</p><code>{context}</code></details>}
+    </>
   );
 }
 
-export function Value({ bucket, name }: { bucket: string; name: string }) {
+export function Value({ name }: { name: KeyName }) {
   const [found, setFound] = useState<Found | null>(null);
   const [problem, setProblem] = useState<Problem | null>(null);
-  const [draft, setDraft] = useState<string | null>(null);
-  const load = () => read(bucket, name).then((data) => { setFound(data); setProblem(null); setDraft(null); }, setProblem);
+  const [draft, setDraft] = useState<Draft | null>(null);
+  const load = () => read(name).then((data) => { setFound(data); setProblem(null); setDraft(null); }, setProblem);
   useEffect(() => void load(), []);
   if (!found) return <Refusal problem={problem} what="values" />;
 
-  const { versions, context } = found;
+  const { versions } = found;
   const [first] = versions;
-  const whole = !first || (first.size === first.bytes.length && isText(first.bytes));
-  const save = async (body: BodyInit | null, type = '') => { await write(bucket, name, body, type, context); await load(); };
-  const address = new URL(`..${keyPath('/v1/kv', bucket, name)}`, location.href.replace(/[?#].*/, '')).href;
+  const writable = mayKey('write', name);
+  const save = (body: Bytes, attributes: Attributes) => write(name, found, body, attributes).then(load);
+  const keep = async ({ etag }: Version) => {
+    const exact = await readExactly(name, etag);
+    await save(exact.bytes, exact);
+  };
+  const edit = async (version?: Version) => {
+    const exact = version ? await readExactly(name, version.etag) : { bytes: utf8(''), type: utf8('application/json'), meta: [] };
+    setDraft({ ...editableText(exact.bytes)!, attributes: exact });
+  };
   return (
-    <Panel title={name} aside={<a href={href('ring', { key: `${bucket}/${name}` })}>Locate</a>}>
-      {versions.length === 0 && <p>{bucket} has no such key.</p>}
-      {versions.length === 1 && <p class="quiet">{first.type}, {bytes(first.size)}, written {new Date(first.modified).toLocaleString()}; {found.replicas} replicas responded.</p>}
-      {draft !== null ? (
-        <Editor text={draft} type={first?.type ?? 'application/json'} onSave={save} onEnd={() => setDraft(null)} />
+    <Panel title={keyText(name)} aside={name.key !== undefined && may('monitor') && <a href={href('ring', { key: `${name.bucket}/${name.key}` })}>Locate</a>}>
+      {problem && <Refusal problem={problem} what="values" />}
+      {versions.length === 0 && <p>{name.bucket} has no such key.</p>}
+      {versions.length === 1 && <p class="quiet">{summaryOf(found)}</p>}
+      {draft ? (
+        <ValueEditor draft={draft} onSave={save} onEnd={() => setDraft(null)} />
       ) : versions.length > 1 ? (
-        <Siblings versions={versions} onKeep={(version) => save(version.bytes, version.type)} onMerge={setDraft} />
+        <Siblings versions={versions} writable={writable} onKeep={keep} onMerge={edit} />
       ) : (
         <>
-          {first && <Shown key={first.etag} bucket={bucket} name={name} version={first} />}
+          {first && <Shown key={first.etag} name={name} version={first} />}
           <div class="buttons">
-            {mayWrite.value && whole && <button type="button" onClick={() => setDraft(first ? textOf(first) : '')}>{first ? 'Edit' : 'Create'}</button>}
-            {first && <Act kind="danger" sure="Confirm delete" run={() => save(null)}>Delete</Act>}
+            <Act allowed={writable && (!first || isEditable(first))} run={() => edit(first)}>{first ? 'Edit' : 'Create'}</Act>
+            <Act allowed={!!first && mayKey('delete', name)} kind="danger" sure="Confirm delete" run={() => remove(name, found).then(load)}>Delete</Act>
             <button type="button" onClick={load}>Refresh</button>
           </div>
         </>
       )}
-      <h3>Equivalent commands</h3>
-      <Command name="curl command" text={`curl ${quoted(address)}`} />
-      <Command name="command" text={`ouro get ${quoted(bucket)} ${quoted(name)}`} />
-      {context && <details><summary>Context</summary><p>Send this as <code>Ouro-Context</code> with a write to replace the values shown.</p><code>{context}</code></details>}
+      <Commands name={name} context={found.context} />
     </Panel>
   );
 }

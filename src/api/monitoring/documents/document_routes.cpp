@@ -2,6 +2,7 @@
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
+#include "api/monitoring/documents/redaction_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -36,6 +37,7 @@ Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
   if (nodes.empty())
     co_return refused("unknown_node", "there is no node \"" + only + "\": see /v1/cluster",
                       call.asked);
+  for (NodeDocument& node : nodes) hide_key_names(request.name, node, call.caller);
   co_return json_response(call.asked,
                           combine(call.services.clock.wall(), std::move(nodes), request));
 }

@@ -12,11 +12,16 @@ std::string Metrics::text(MetricsFormat format) const {
   write_identity(out, instruments_, *vitals);
   write_statistics(out, instruments_.statistics);
   write_http(out, traffic_.answers);
+  write_access(out, instruments_);
   write_traces(out, traffic_.spans);
   write_cluster(out, instruments_);
   write_clocks(out, instruments_, *clocks_.offsets());
   write_hints(out, instruments_, *vitals);
-  write_storage(out, instruments_.databases);
+  const strong::Report shards = instruments_.shards();
+  std::vector<Instruments::Database> databases = instruments_.databases;
+  if (shards.database != nullptr) databases.push_back({"strong", *shards.database});
+  write_shards(out, shards);
+  write_storage(out, databases);
   write_storage_health(out, instruments_);
   write_process(out, *vitals);
   return std::move(out).finish();

@@ -18,12 +18,14 @@ inline double number(std::uint64_t value) { return static_cast<double>(value); }
 void write_identity(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_statistics(Exposition& out, const std::vector<const kv::Statistics*>& loops);
 void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops);
+void write_access(Exposition& out, const Instruments& instruments);
 void write_traces(Exposition& out, const SpanSink* spans);
 void write_cluster(Exposition& out, const Instruments& instruments);
 void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
 void write_storage_health(Exposition& out, const Instruments& instruments);
+void write_shards(Exposition& out, const strong::Report& report);
 void write_process(Exposition& out, const Vitals& vitals);
 
 }  // namespace ouro::api

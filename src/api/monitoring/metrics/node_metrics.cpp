@@ -82,6 +82,25 @@ void write_hints(Exposition& out, const Instruments& instruments, const Vitals& 
   out.sample(number(vitals.transfers));
 }
 
+static void write_tls(Exposition& out, const Resources::Tls& tls) {
+  out.gauge("ouro_tls_certificate_expiry_timestamp_seconds",
+            "End of a certificate's validity; of several in one file, the earliest.");
+  for (const Resources::Certificate& certificate : tls.certificates)
+    out.sample(static_cast<double>(certificate.not_after), {{"certificate", certificate.use}});
+  out.gauge("ouro_tls_certificate_start_timestamp_seconds",
+            "Start of the validity of the same certificate.");
+  for (const Resources::Certificate& certificate : tls.certificates)
+    out.sample(static_cast<double>(certificate.not_before), {{"certificate", certificate.use}});
+  out.gauge("ouro_tls_reload_failing", "1 while the TLS files on disk are invalid and not in use.");
+  out.sample(tls.reload_error.empty() ? 0 : 1);
+  out.counter("ouro_tls_handshake_failures", "TLS handshakes that failed or were rejected.");
+  out.sample(number(tls.http_handshakes_failed), {{"port", "http"}});
+  out.sample(number(tls.peer_handshakes_failed), {{"port", "peer"}});
+  out.counter("ouro_tls_plain_connections", "Connections without TLS while it is optional.");
+  out.sample(number(tls.plain_http_connections), {{"port", "http"}});
+  out.sample(number(tls.plain_peer_connections), {{"port", "peer"}});
+}
+
 void write_process(Exposition& out, const Vitals& vitals) {
   const Resources& has = vitals.resources;
   out.gauge("ouro_disk_free_bytes", "Available space on the data disk.");
@@ -103,6 +122,7 @@ void write_process(Exposition& out, const Vitals& vitals) {
   out.sample(number(has.open_files_reserved));
   out.counter("ouro_log_lines_dropped", "Log lines lost because their reader stalled or exited.");
   out.sample(number(has.log_lines_dropped));
+  write_tls(out, has.tls);
 
   out.counter("process_cpu_seconds", "CPU time used by the process.");
   out.sample(has.cpu_seconds);

@@ -39,6 +39,20 @@ constexpr Listed counters[] = {
     {"ouro_storage_damages", "Corrupt regions detected.", &Stats::scrub_damage},
 };
 
+void write_encryption(Exposition& out, const EncryptionStatus& status) {
+  const bool enabled = !status.active_key.empty();
+  out.gauge("ouro_encryption_enabled", "1 if new files are encrypted at rest.");
+  out.sample(enabled ? 1 : 0);
+  out.gauge("ouro_encryption_key_error", "1 if the latest reload of the master keys failed.");
+  out.sample(status.key_error.empty() ? 0 : 1);
+  out.gauge("ouro_encryption_bytes",
+            "Size of the files under each master key, or `plain`, on a node that has keys.");
+  if (status.keys.size() < 2) return;
+  for (const KeyUsage& key : status.keys)
+    out.sample(static_cast<double>(key.bytes),
+               {{"key", key.id}, {"active", key.active ? "true" : "false"}});
+}
+
 }  // namespace
 
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases) {
@@ -91,7 +105,9 @@ void write_storage_health(Exposition& out, const Instruments& instruments) {
   for (const auto& [db, health] : all) out.sample(number(health.damaged.size()), {{"db", db}});
   out.gauge("ouro_storage_rebuilding_ratio",
             "Share of the ring that is being rebuilt from other replicas after corruption.");
-  out.sample(instruments.storage().rebuilding);
+  const StorageReport report = instruments.storage();
+  out.sample(report.rebuilding);
+  write_encryption(out, report.encryption);
 }
 
 }  // namespace ouro::api

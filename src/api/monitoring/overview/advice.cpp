@@ -130,7 +130,8 @@ class Rules {
     for (const NodeFault& fault : node.faults) {
       if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
       // A node with a corrupt file stays ready, but some of its reads fail.
-      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt";
+      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt" ||
+                            fault.code == "certificate_expired";
       const Severity lasting = critical ? Severity::critical : Severity::warning;
       say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
           fault.fix);

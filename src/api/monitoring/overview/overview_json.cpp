@@ -157,17 +157,18 @@ class Overview {
     const double share = static_cast<double>(arcs) / parts_.view->ring().arc_count();
     situation.load = node.weight > 0 ? share * static_cast<double>(all_weight_) / node.weight : 1;
 
-    Json entry{{"name", node.name},
-               {"id", to_integer(node.id)},
-               {"http", "http://" + address_text(node.host, node.http_port)},
-               {"zone", node.zone},
-               {"weight", node.weight},
-               {"status", situation.status},
-               {"state", word(state)},
-               {"degraded", situation.slow},
-               {"reachable", self || parts_.reachable(node.id)},
-               {"share", share},
-               {"arcs", arcs}};
+    Json entry{
+        {"name", node.name},
+        {"id", to_integer(node.id)},
+        {"http", (parts_.https ? "https://" : "http://") + address_text(node.host, node.http_port)},
+        {"zone", node.zone},
+        {"weight", node.weight},
+        {"status", situation.status},
+        {"state", word(state)},
+        {"degraded", situation.slow},
+        {"reachable", self || parts_.reachable(node.id)},
+        {"share", share},
+        {"arcs", arcs}};
     add_vitals(entry, situation);
     if (situation.silent_for && !situation.lost) look_for_successor(node, situation);
     now_.nodes.push_back(std::move(situation));

@@ -23,6 +23,7 @@ struct OverviewParts {
   WallTime wall = 0;                 ///< The same moment.
   std::vector<NodeDocument> vitals;  ///< Of all members.
   Reachable reachable;
+  bool https = false;  ///< The scheme of members' URLs.
 };
 
 std::string overview_json(const OverviewParts& parts);

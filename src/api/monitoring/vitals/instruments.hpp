@@ -9,12 +9,17 @@
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
 #include "runtime/resources.hpp"
+#include "strong/report.hpp"
 
 #include <atomic>
 #include <cstddef>
 #include <functional>
 #include <string>
 #include <vector>
+
+namespace ouro::security {
+class AccessControl;
+}
 
 namespace ouro::api {
 
@@ -36,7 +41,10 @@ struct Instruments {
   std::vector<const std::atomic<Instant>*> pulses{};  ///< When it last came to its timer.
   /// What the node has found wrong with itself. Any thread; may be empty.
   std::function<std::vector<NodeFault>()> faults{};
-  std::function<StorageReport()> storage = [] { return StorageReport(); };  ///< Any thread.
+  bool https = false;  ///< This node serves TLS to clients.
+  std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
+  std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
+  const security::AccessControl* access = nullptr;
 };
 
 }  // namespace ouro::api

@@ -1,6 +1,7 @@
 #include "api/monitoring/vitals/recorder.hpp"
 
 #include "api/http/version.hpp"
+#include "api/monitoring/vitals/tls_faults.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -49,6 +50,8 @@ Task<void> Recorder::tick() {
   vitals_.transferred = 0;
   for (const cluster::IncomingArc& arc : incoming) vitals_.transferred += arc.bytes;
   vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
+  for (NodeFault& fault : tls_faults(vitals_.resources.tls, vitals_.now))
+    vitals_.faults.push_back(std::move(fault));
   look_at_storage();
   note_dropped_hints();
   add_row();

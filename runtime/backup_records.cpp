@@ -1,0 +1,76 @@
+#include "runtime/backup_records.hpp"
+
+#include <utility>
+
+namespace ouro {
+namespace {
+
+constexpr std::uint64_t record_page_version = 1;
+constexpr std::uint64_t record_values_max = 4096;
+constexpr std::uint64_t missed_nodes_max = 65'536;
+
+}  // namespace
+
+void append_record(std::string& out, const BackupRecord& record) {
+  put_sized(out, record.key);
+  put_varint(out, record.values.size());
+  for (const RecordValue& value : record.values) {
+    put_sized(out, value.content_type);
+    put_sized(out, value.meta);
+    put_varint(out, value.expires);
+    put_sized(out, value.bytes);
+  }
+}
+
+bool RecordIterator::next() {
+  const std::string_view before = reader_.rest();
+  if (before.empty() || malformed_) return false;
+  record_.key = reader_.sized();
+  record_.values.clear();
+  const std::uint64_t count = reader_.varint_up_to(record_values_max);
+  while (record_.values.size() < count && reader_.ok()) {
+    RecordValue& value = record_.values.emplace_back();
+    value.content_type = reader_.sized();
+    value.meta = reader_.sized();
+    value.expires = reader_.varint();
+    value.bytes = reader_.sized();
+  }
+  malformed_ = !reader_.ok() || record_.key.empty() || count == 0;
+  encoded_ = before.substr(0, before.size() - reader_.rest().size());
+  return !malformed_;
+}
+
+Status RecordIterator::status() const {
+  if (malformed_) return Error{ErrorCode::corruption, "a backup record does not decode"};
+  return {};
+}
+
+std::string encode_record_page(const RecordPage& page) {
+  std::string bytes;
+  put_varint(bytes, record_page_version);
+  put_sized(bytes, page.cursor);
+  put_fixed(bytes, page.token);
+  put_varint(bytes, page.missed.size());
+  for (const std::string& node : page.missed) put_sized(bytes, node);
+  put_sized(bytes, page.records);
+  return bytes;
+}
+
+Result<RecordPage> decode_record_page(std::string bytes) {
+  Reader reader(bytes);
+  if (const std::uint64_t version = reader.varint(); reader.ok() && version != record_page_version)
+    return Error{ErrorCode::unsupported, "the node sent a page of version " +
+                                             std::to_string(version) + "; use a newer ouro"};
+  RecordPage page;
+  page.cursor = reader.sized();
+  page.token = reader.fixed<std::uint64_t>();
+  const std::uint64_t missed = reader.varint_up_to(missed_nodes_max);
+  while (page.missed.size() < missed && reader.ok()) page.missed.emplace_back(reader.sized());
+  const std::size_t size = reader.sized().size();
+  if (!reader.finished()) return Error{ErrorCode::corruption, "a page of records does not decode"};
+  bytes.erase(0, bytes.size() - size);
+  page.records = std::move(bytes);
+  return page;
+}
+
+}  // namespace ouro

@@ -1,0 +1,72 @@
+// The encoding of keys and values that nodes and `ouro backup` exchange, and that backup chunks
+// store. See docs/formats.md, "Backups".
+#pragma once
+
+#include "base/coding.hpp"
+#include "base/result.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro {
+
+/// The most records in one restore request, and its size. One record of any size fits.
+constexpr std::size_t restore_records_max = 1000;
+constexpr std::size_t restore_body_max = std::size_t{50} << 20;
+
+/// The views point into bytes that the caller owns.
+struct RecordValue {
+  std::string_view content_type;
+  std::string_view meta;      ///< As kv::Put::meta.
+  std::uint64_t expires = 0;  ///< Microseconds since 1970; 0: never.
+  std::string_view bytes;
+};
+
+/// A key with all its siblings, newest first. It has at least one.
+struct BackupRecord {
+  std::string_view key;
+  std::vector<RecordValue> values;
+};
+
+/// A sequence of records is their concatenation.
+void append_record(std::string& out, const BackupRecord& record);
+
+/// Iterates over a sequence of records, which must outlive it.
+class RecordIterator {
+ public:
+  explicit RecordIterator(std::string_view records) : reader_(records) {}
+
+  /// Advances to the next record. False at the end, or at bytes that do not decode.
+  bool next();
+  /// After next() returned false: error corruption unless the end was reached.
+  Status status() const;
+
+  const BackupRecord& record() const { return record_; }
+  /// The current record as it is encoded.
+  std::string_view encoded() const { return encoded_; }
+
+ private:
+  Reader reader_;
+  BackupRecord record_;
+  std::string_view encoded_;
+  bool malformed_ = false;
+};
+
+/// The response to one read of a token range.
+struct RecordPage {
+  std::string cursor{};  ///< Continues the read. Empty: this is the last page.
+  /// The token up to which the range is read.
+  std::uint64_t token = 0;
+  /// Nodes that were not read. They may hold hints or writes that no other node has.
+  std::vector<std::string> missed{};
+  std::string records{};
+};
+
+std::string encode_record_page(const RecordPage& page);
+/// Errors: corruption; unsupported for a later version.
+Result<RecordPage> decode_record_page(std::string bytes);
+
+}  // namespace ouro

@@ -1,0 +1,157 @@
+#include "api/access/access_request_json.hpp"
+
+#include "api/http/json_reader.hpp"
+#include "base/base64.hpp"
+#include "cluster/state/access_rules.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace {
+
+/// Copying a value recurses, so the depth is bounded while parsing.
+JsonReader shallow_reader(std::string_view body) {
+  constexpr int depth_max = 8;
+  bool too_deep = false;
+  const auto keep = [&too_deep](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
+    too_deep = too_deep || depth > depth_max;
+    return !too_deep;
+  };
+  nlohmann::json parsed = nlohmann::json::parse(body, keep, false);
+  return JsonReader(too_deep ? nlohmann::json() : std::move(parsed));
+}
+
+/// A list of strings that must be present, and may be empty.
+std::vector<std::string> read_strings(JsonReader& reader, const char* name) {
+  const std::string wanted = std::string("\"") + name + "\" must be a list of strings";
+  if (!reader.has(name)) reader.fail(wanted);
+  std::vector<std::string> strings;
+  for (const nlohmann::json& entry : reader.objects(name)) {
+    if (entry.is_string())
+      strings.push_back(entry.get<std::string>());
+    else
+      reader.fail(wanted);
+  }
+  return strings;
+}
+
+Checked<cluster::Grant> read_grant(nlohmann::json object) {
+  if (!object.is_object()) return Problem(400, "bad_body", "a grant must be a JSON object");
+  JsonReader reader(std::move(object));
+  cluster::Grant grant;
+  if (reader.has("bucket")) grant.bucket = reader.text("bucket");
+  if (reader.has("prefix")) grant.prefix = reader.text("prefix");
+  if (reader.has("prefix_base64")) {
+    Result<std::string> prefix = decode_base64(reader.text("prefix_base64"), Base64::standard);
+    if (reader.has("prefix")) reader.fail("a grant has either \"prefix\" or \"prefix_base64\"");
+    if (prefix)
+      grant.prefix = *std::move(prefix);
+    else
+      reader.fail("\"prefix_base64\": " + prefix.error().message);
+  }
+  for (const std::string& name : read_strings(reader, "verbs")) {
+    if (const std::optional<cluster::Verb> verb = cluster::verb_named(name))
+      grant.verbs.add(*verb);
+    else
+      reader.fail("there is no verb \"" + name.substr(0, cluster::AccessLimits::name_bytes) +
+                  "\": there are " + cluster::verbs_text(cluster::all_verbs()));
+  }
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return grant;
+}
+
+cluster::Role read_role(JsonReader& reader) {
+  if (!reader.has("grants")) reader.fail("\"grants\" is missing");
+  cluster::Role role;
+  for (nlohmann::json& object : reader.objects("grants")) {
+    Checked<cluster::Grant> grant = read_grant(std::move(object));
+    if (!grant) {
+      reader.fail(grant.error());
+      break;
+    }
+    role.grants.push_back(*std::move(grant));
+  }
+  return role;
+}
+
+cluster::User read_user(JsonReader& reader) {
+  cluster::User user;
+  for (std::string& role : read_strings(reader, "roles")) {
+    // One more than the limit is enough for the log to refuse it.
+    const bool room = user.roles.size() <= cluster::AccessLimits::roles_per_user;
+    if (room && std::ranges::find(user.roles, role) == user.roles.end())
+      user.roles.push_back(std::move(role));
+  }
+  const std::uint64_t limit = reader.has("rate_limit") ? reader.number("rate_limit") : 0;
+  if (limit > cluster::AccessLimits::rate_limit)
+    reader.fail("\"rate_limit\" is at most " + std::to_string(cluster::AccessLimits::rate_limit));
+  user.rate_limit = static_cast<std::uint32_t>(limit);
+  return user;
+}
+
+void skip_echoed(JsonReader& reader, std::string_view name) {
+  if (reader.has("name") && !reader.is_text("name", name))
+    reader.fail("\"name\" differs from the name in the path");
+  reader.has("pending");
+}
+
+}  // namespace
+
+Checked<cluster::Role> parse_role(std::string_view body, std::string_view name) {
+  JsonReader reader = shallow_reader(body);
+  skip_echoed(reader, name);
+  reader.flag("builtin");
+  cluster::Role role = read_role(reader);
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return role;
+}
+
+Checked<cluster::User> parse_user(std::string_view body, std::string_view name) {
+  JsonReader reader = shallow_reader(body);
+  skip_echoed(reader, name);
+  cluster::User user = read_user(reader);
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return user;
+}
+
+Checked<TokenRequest> parse_token_request(std::string_view body) {
+  JsonReader reader = shallow_reader(body);
+  TokenRequest request{reader.text("user")};
+  if (reader.has("ttl")) {
+    request.ttl_seconds = reader.number("ttl");
+    if (request.ttl_seconds < 1 || request.ttl_seconds > token_ttl_max)
+      reader.fail("\"ttl\" must be a number of seconds from 1 to " + std::to_string(token_ttl_max) +
+                  "; omit it for a token that does not expire");
+  }
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return request;
+}
+
+Checked<cluster::ChangeAccess> parse_access_import(std::string_view body) {
+  JsonReader reader = shallow_reader(body);
+  cluster::ChangeAccess change;
+  for (nlohmann::json& object : reader.objects("roles")) {
+    JsonReader entry(std::move(object));
+    std::string name = entry.text("name");
+    const bool builtin = entry.flag("builtin") && cluster::builtin_roles().contains(name);
+    cluster::Role role = read_role(entry);
+    if (!builtin && !change.roles.emplace(std::move(name), std::move(role)).second)
+      entry.fail("a role is listed twice");
+    if (auto problem = entry.problem()) return *std::move(problem);
+  }
+  for (nlohmann::json& object : reader.objects("users")) {
+    JsonReader entry(std::move(object));
+    std::string name = entry.text("name");
+    cluster::User user = read_user(entry);
+    if (!change.users.emplace(std::move(name), std::move(user)).second)
+      entry.fail("a user is listed twice");
+    if (auto problem = entry.problem()) return *std::move(problem);
+  }
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return change;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,289 @@
+#include "api/access/access_routes.hpp"
+
+#include "api/access/access_json.hpp"
+#include "api/access/access_request_json.hpp"
+#include "api/admin/cluster_problem.hpp"
+#include "api/http/access_gate.hpp"
+#include "api/http/authorize.hpp"
+#include "api/monitoring/documents/documents_json.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
+#include "cluster/state/access_rules.hpp"
+#include "runtime/coroutine.hpp"
+#include "security/token.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace {
+
+constexpr Duration access_change_timeout = std::chrono::seconds(10);
+/// How long a change waits for nodes that are reachable and have not applied it.
+constexpr Duration propagation_timeout = std::chrono::seconds(2);
+constexpr Duration propagation_poll = std::chrono::milliseconds(20);
+
+std::string query_value(const Call& call, std::string_view name) {
+  for (const auto& [parameter, value] : call.query)
+    if (parameter == name) return value;
+  return {};
+}
+
+HttpResponse no_such_entry(const Call& call, std::string_view kind) {
+  const std::string detail =
+      "there is no such " + std::string(kind) + "; see /v1/auth/" + std::string(kind) + "s";
+  return problem_response(Problem(404, "not_found", detail), call.asked);
+}
+
+bool is_reachable(const Services& with, const std::string& name) {
+  const std::shared_ptr<const cluster::View> view = with.metadata.view();
+  const cluster::Node* const node = view->node_named(name);
+  return node != nullptr && with.reachable(node->id);
+}
+
+/// Waits for the reachable nodes, and returns those that have not applied and stored `revision`.
+Task<std::vector<std::string>> await_nodes(const Services& with, Epoch revision) {
+  std::vector<std::string> pending;
+  if (with.documents == nullptr) co_return pending;
+  const Instant deadline = with.clock.now() + propagation_timeout;
+  const DocumentRequest request{"auth", {{"revision", std::to_string(revision)}}};
+  std::set<std::string> done;
+  while (true) {
+    const std::vector<NodeDocument> nodes = co_await with.documents->of_all(request);
+    pending.clear();
+    for (const NodeDocument& node : nodes) {
+      if (revision_in(node) >= revision) done.insert(node.node);
+      if (!done.contains(node.node)) pending.push_back(node.node);
+    }
+    const bool awaited = std::ranges::any_of(
+        pending, [&](const std::string& name) { return is_reachable(with, name); });
+    if (!awaited || with.clock.now() >= deadline) co_return pending;
+    co_await sleep_until(with.clock, with.clock.now() + propagation_poll);
+  }
+}
+
+struct AccessChanged {
+  Epoch epoch = 0;
+  std::vector<std::string> pending;
+};
+
+Problem access_problem(const Error& error) {
+  if (error.code == ErrorCode::not_found) return {404, "not_found", error.message};
+  return problem_of(error, true);
+}
+
+Task<Checked<AccessChanged>> change_access(const Call& call, cluster::ChangeAccess change) {
+  const Services& with = call.services;
+  const Instant deadline = with.clock.now() + access_change_timeout;
+  // A node that lags must not let a revoked administrator make a new token.
+  if (AccessGate* const gate = call.caller.gate(); gate != nullptr && gate->enabled()) {
+    bool current = false;
+    while (!current && with.clock.now() < deadline - access_change_timeout / 2)
+      current = co_await gate->confirm_grants(call.request.received);
+    if (!current)
+      co_return access_problem(
+          {ErrorCode::timeout, "the metadata group has no leader; nothing was changed"});
+    if (auto lost = gate->recheck(call.caller)) co_return *std::move(lost);
+  }
+  // An entry that no node could decode would be reported as corruption: refuse it here.
+  for (const auto& [name, role] : change.roles)
+    if (const Status valid = role ? cluster::check_role(name, *role) : Status(); !valid)
+      co_return access_problem(valid.error());
+  Task<Result<cluster::Applied>> proposed =
+      with.administration.carry_out(std::move(change), origin_of(call), deadline);
+  const Result<cluster::Applied> applied = co_await std::move(proposed);
+  if (!applied) co_return access_problem(applied.error());
+  call.caller.describe_change(applied->what);
+  const Epoch revision =
+      applied->changed ? applied->epoch : with.administration.state()->access.revision;
+  AccessChanged changed{applied->epoch, {}};
+  changed.pending = co_await await_nodes(with, revision);
+  co_return changed;
+}
+
+/// Responds with `document`, a JSON object, and the nodes that have not applied the change.
+Task<HttpResponse> respond_to_change(Call call, cluster::ChangeAccess change, std::string document,
+                                     unsigned status) {
+  const Checked<AccessChanged> changed = co_await change_access(call, std::move(change));
+  if (!changed) co_return problem_response(changed.error(), call.asked);
+  co_return json_response(call.asked, with_pending(document, changed->pending), status);
+}
+
+Task<HttpResponse> refuse_change(Problem problem, Asked asked) {
+  co_return problem_response(problem, asked);
+}
+
+/// Checks what the encoding of a command bounds. The log checks the rest.
+std::optional<Problem> problem_with_user(const std::string& name, const cluster::User& user) {
+  Status valid = cluster::check_access_name("user", name);
+  for (const std::string& role : user.roles)
+    if (valid) valid = cluster::check_access_name("role", role);
+  if (valid && user.roles.size() > cluster::AccessLimits::roles_per_user)
+    valid = cluster::check_user({}, name, user);
+  if (valid) return std::nullopt;
+  return access_problem(valid.error());
+}
+
+Task<HttpResponse> delete_entry(Call call, cluster::ChangeAccess change, std::string_view kind) {
+  if (!cluster::check_access_name(kind, call.name.key)) co_return no_such_entry(call, kind);
+  std::string document = "{}";
+  co_return co_await respond_to_change(std::move(call), std::move(change), std::move(document),
+                                       200);
+}
+
+}  // namespace
+
+HttpResponse get_whoami(const Call& call) {
+  const AccessGate* const gate = call.caller.gate();
+  const security::AuthMode mode =
+      gate != nullptr ? gate->control().mode() : security::AuthMode::off;
+  return json_response(
+      call.asked, whoami_json(call.services.administration.state()->access, mode, call.caller));
+}
+
+HttpResponse get_access_decision(const Call& call) {
+  AccessQuestion question{query_value(call, "user"), Verb::read, query_value(call, "bucket"),
+                          query_value(call, "key")};
+  if (question.user.empty()) question.user = call.caller.user();
+  if (question.user != call.caller.user())
+    if (auto denied = check_cluster(call, Verb::auth)) return problem_response(*denied, call.asked);
+  const auto refuse = [&call](std::string detail) {
+    return problem_response(bad_parameter(std::move(detail)), call.asked);
+  };
+  if (const Status named = cluster::check_access_name("user", question.user); !named)
+    return refuse("user: " + named.error().message);
+  const std::optional<Verb> verb = cluster::verb_named(query_value(call, "verb"));
+  if (!verb) return refuse("verb must be one of " + cluster::verbs_text(cluster::all_verbs()));
+  question.verb = *verb;
+  if (question.bucket.empty() && !cluster::cluster_verbs.has_any(*verb))
+    return refuse("this verb needs a bucket");
+  return json_response(call.asked,
+                       decision_json(call.services.administration.state()->access, question));
+}
+
+HttpResponse get_roles(const Call& call) {
+  return json_response(call.asked, roles_json(call.services.administration.state()->access));
+}
+
+HttpResponse get_role(const Call& call) {
+  const auto state = call.services.administration.state();
+  const cluster::Role* const role = cluster::find_role(state->access, call.name.key);
+  if (role == nullptr) return no_such_entry(call, "role");
+  return json_response(call.asked, role_json(call.name.key, *role));
+}
+
+Task<HttpResponse> put_role(Call call) {
+  const std::string name = call.name.key;
+  Checked<cluster::Role> role = parse_role(call.request.body.view(), name);
+  if (!role) return refuse_change(role.error(), call.asked);
+  const bool exists = call.services.administration.state()->access.roles.contains(name);
+  std::string document = role_json(name, *role);
+  cluster::ChangeAccess change;
+  change.roles[name] = *std::move(role);
+  return respond_to_change(std::move(call), std::move(change), std::move(document),
+                           exists ? 200 : 201);
+}
+
+Task<HttpResponse> delete_role(Call call) {
+  cluster::ChangeAccess change;
+  change.roles[call.name.key] = std::nullopt;
+  return delete_entry(std::move(call), std::move(change), "role");
+}
+
+HttpResponse get_users(const Call& call) {
+  return json_response(call.asked, users_json(call.services.administration.state()->access));
+}
+
+HttpResponse get_user(const Call& call) {
+  const auto state = call.services.administration.state();
+  const auto user = state->access.users.find(call.name.key);
+  if (user == state->access.users.end()) return no_such_entry(call, "user");
+  return json_response(call.asked, user_json(user->first, user->second));
+}
+
+Task<HttpResponse> put_user(Call call) {
+  const std::string name = call.name.key;
+  Checked<cluster::User> user = parse_user(call.request.body.view(), name);
+  if (!user) return refuse_change(user.error(), call.asked);
+  if (auto problem = problem_with_user(name, *user)) return refuse_change(*problem, call.asked);
+  const bool exists = call.services.administration.state()->access.users.contains(name);
+  std::string document = user_json(name, *user);
+  cluster::ChangeAccess change;
+  change.users[name] = *std::move(user);
+  return respond_to_change(std::move(call), std::move(change), std::move(document),
+                           exists ? 200 : 201);
+}
+
+Task<HttpResponse> delete_user(Call call) {
+  cluster::ChangeAccess change;
+  change.users[call.name.key] = std::nullopt;
+  return delete_entry(std::move(call), std::move(change), "user");
+}
+
+HttpResponse get_tokens(const Call& call) {
+  return json_response(call.asked, tokens_json(call.services.administration.state()->access,
+                                               query_value(call, "user")));
+}
+
+HttpResponse get_token(const Call& call) {
+  const auto state = call.services.administration.state();
+  const auto token = state->access.tokens.find(call.name.key);
+  if (token == state->access.tokens.end()) return no_such_entry(call, "token");
+  return json_response(call.asked, token_json(token->first, token->second));
+}
+
+Task<HttpResponse> create_token(Call call) {
+  constexpr std::uint64_t microseconds = 1'000'000;
+  const Checked<TokenRequest> request = parse_token_request(call.request.body.view());
+  if (!request) co_return problem_response(request.error(), call.asked);
+  if (auto problem = problem_with_user(request->user, {}))
+    co_return problem_response(*problem, call.asked);
+  const std::string stem = security::generate_token(call.services.random);
+  const std::string id(security::parse_token(stem)->id);
+  cluster::AccessToken token{request->user, security::secure_digest(stem),
+                             call.services.clock.wall()};
+  if (request->ttl_seconds != 0)
+    token.expires = token.created + request->ttl_seconds * microseconds;
+  cluster::ChangeAccess change;
+  change.tokens[id] = token;
+  const Checked<AccessChanged> changed = co_await change_access(call, std::move(change));
+  if (!changed) co_return problem_response(changed.error(), call.asked);
+  const std::string document = token_json(id, token, security::issued_token(stem, changed->epoch));
+  co_return json_response(call.asked, with_pending(document, changed->pending), 201);
+}
+
+Task<HttpResponse> revoke_token(Call call) {
+  cluster::ChangeAccess change;
+  change.tokens[call.name.key] = std::nullopt;
+  return delete_entry(std::move(call), std::move(change), "token");
+}
+
+Task<HttpResponse> get_access_status(Call call) {
+  std::vector<NodeDocument> nodes;
+  const DocumentRequest request{"auth"};
+  if (call.services.documents != nullptr) nodes = co_await call.services.documents->of_all(request);
+  co_return json_response(call.asked, cluster_document(call.services.clock.wall(), nodes));
+}
+
+HttpResponse export_access(const Call& call) {
+  return json_response(call.asked,
+                       access_export_json(call.services.administration.state()->access));
+}
+
+Task<HttpResponse> import_access(Call call) {
+  Checked<cluster::ChangeAccess> change = parse_access_import(call.request.body.view());
+  if (!change) return refuse_change(change.error(), call.asked);
+  // The log's verdict on this node's state, so that an oversized import is never sent.
+  cluster::State trial = *call.services.administration.state();
+  const Result<cluster::Applied> tried = cluster::apply(trial, cluster::Command{*change, {}});
+  if (!tried) return refuse_change(access_problem(tried.error()), call.asked);
+  std::string document = "{\"roles\":" + std::to_string(change->roles.size()) +
+                         ",\"users\":" + std::to_string(change->users.size()) + "}";
+  return respond_to_change(std::move(call), *std::move(change), std::move(document), 200);
+}
+
+}  // namespace ouro::api

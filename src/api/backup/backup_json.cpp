@@ -1,0 +1,34 @@
+#include "api/backup/backup_json.hpp"
+
+#include "api/admin/bucket_json.hpp"
+#include "api/http/json_parts.hpp"
+#include "api/http/text.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+
+std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now) {
+  return dump_json(Json{
+      {"cluster", hex16(view.cluster())}, {"time_us", now}, {"nodes", state.table.seats.size()}});
+}
+
+std::string bucket_names_json(const kv::BucketNames& page) {
+  Json document{{"buckets", page.names}, {"missed", page.missed}};
+  if (!page.cursor.empty()) document["cursor"] = page.cursor;
+  return dump_json(document);
+}
+
+std::string backup_bucket_json(const cluster::State& state, const std::string& name,
+                               std::uint64_t generation, const BucketContents& contents) {
+  Json properties = Json::parse(bucket_json(state, name));
+  Json document{
+      {"name", name}, {"configured", properties.at("configured")}, {"generation", generation}};
+  for (const char* const read_only : {"name", "configured", "change", "warnings"})
+    properties.erase(read_only);
+  document["properties"] = std::move(properties);
+  if (contents.empty) document["empty"] = *contents.empty;
+  return dump_json(document);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,25 @@
+// The JSON documents of /v1/backup.
+#pragma once
+
+#include "cluster/state/state.hpp"
+#include "kv/backup/backup_source.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api {
+
+std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now);
+
+std::string bucket_names_json(const kv::BucketNames& page);
+
+struct BucketContents {
+  std::optional<bool> empty{};
+};
+/// "properties" has only what a PUT can set.
+std::string backup_bucket_json(const cluster::State& state, const std::string& name,
+                               std::uint64_t generation, const BucketContents& contents);
+
+}  // namespace ouro::api

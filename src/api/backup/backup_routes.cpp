@@ -1,0 +1,172 @@
+// /v1/backup: what `ouro backup` reads and writes.
+#include "api/backup/backup_json.hpp"
+#include "api/backup/record_transfer.hpp"
+#include "api/http/routes.hpp"
+#include "api/http/value_meta.hpp"
+#include "kv/model/object.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <charconv>
+#include <chrono>
+#include <set>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+constexpr Duration backup_request_time = std::chrono::seconds(30);
+
+struct BackupQuery {
+  kv::RangeRead range{};
+  bool repeated = false;
+  bool empty = false;
+};
+
+/// The router has rejected the parameters that a route does not take.
+Checked<BackupQuery> read_backup_query(const Call& call) {
+  BackupQuery query;
+  kv::RangeRead& range = query.range;
+  range.bucket = call.name.bucket;
+  range.generation = call.services.metadata.view()->bucket(range.bucket).generation;
+  range.deadline = call.services.clock.now() + backup_request_time;
+  for (const auto& [name, text] : call.query) {
+    if (name == "cursor") {
+      range.cursor = text;
+      continue;
+    }
+    const bool is_token = name == "first" || name == "last";
+    const bool is_flag = name == "repeated" || name == "empty";
+    std::uint64_t number = 0;
+    const char* const end = text.data() + text.size();
+    const auto [stop, error] = std::from_chars(text.data(), end, number, is_token ? 16 : 10);
+    if (error != std::errc() || stop != end || (is_flag && number > 1)) {
+      const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
+      return bad_parameter(name + (is_token ? " must be a token in hexadecimal" : wanted));
+    }
+    if (is_token) (name == "first" ? range.first : range.last) = number;
+    if (is_flag) (name == "repeated" ? query.repeated : query.empty) = number == 1;
+    if (name == "generation") range.generation = number;
+    if (name == "limit") range.limit = number;
+  }
+  return query;
+}
+
+/// Why the request's generation of the bucket cannot be used on this node.
+std::optional<Problem> problem_with_generation(const Services& with, const kv::RangeRead& range) {
+  const std::uint64_t generation = with.metadata.view()->bucket(range.bucket).generation;
+  if (generation == range.generation) return std::nullopt;
+  const bool behind = generation < range.generation;
+  return problem_of(
+      kv::Failure{behind ? kv::FailureCode::stale_epoch : kv::FailureCode::cursor_too_old,
+                  behind ? "this node does not know that generation of the bucket yet"
+                         : "the bucket was dropped or truncated meanwhile",
+                  behind});
+}
+
+bool is_storable(const RecordValue& value) {
+  return value.bytes.size() <= kv::value_size_max && value.meta.size() <= kv::meta_size_max &&
+         value.content_type.size() <= kv::content_type_size_max && is_well_formed_meta(value.meta);
+}
+
+/// Fills `batch.records`, and returns how many keys are left out because they have expired.
+Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
+  std::set<std::string_view> keys;
+  RecordIterator each(batch.body.view());
+  while (each.next()) {
+    BackupRecord record = each.record();
+    if (!keys.insert(record.key).second || record.key.size() > kv::key_size_max ||
+        !std::ranges::all_of(record.values, is_storable))
+      return Problem(400, "bad_body",
+                     "a record repeats a key, or exceeds the limits of keys and values");
+    if (keys.size() > restore_records_max)
+      return Problem(413, "batch_too_large",
+                     "a request has at most " + std::to_string(restore_records_max) + " records");
+    std::erase_if(record.values, [&batch](const RecordValue& value) {
+      return value.expires != 0 && value.expires <= batch.now;
+    });
+    if (!record.values.empty()) batch.records.push_back(std::move(record));
+  }
+  if (!each.status())
+    return Problem(400, "bad_body", "the body is not a sequence of backup records");
+  return keys.size() - batch.records.size();
+}
+
+/// Handlers in tests can be without a store.
+HttpResponse no_backups(const Call& call) {
+  return problem_response(Problem(404, "no_such_route", "this node serves no backups"), call.asked);
+}
+
+}  // namespace
+
+HttpResponse get_backup_info(const Call& call) {
+  const Services& with = call.services;
+  return json_response(call.asked, backup_info_json(*with.administration.state(),
+                                                    *with.metadata.view(), with.clock.wall()));
+}
+
+Task<HttpResponse> get_backup_buckets(Call call) {
+  if (call.services.backup == nullptr) co_return no_backups(call);
+  const Checked<BackupQuery> query = read_backup_query(call);
+  if (!query) co_return problem_response(query.error(), call.asked);
+  kv::Outcome<kv::BucketNames> page =
+      co_await call.services.backup->buckets(query->range.cursor, query->range.deadline);
+  if (!page) co_return problem_response(problem_of(page.error()), call.asked);
+  const auto state = call.services.administration.state();
+  if (page->cursor.empty())
+    for (const auto& [name, bucket] : state->buckets)
+      if (!bucket.dropped) page->names.push_back(name);
+  co_return json_response(call.asked, bucket_names_json(*page));
+}
+
+Task<HttpResponse> get_backup_bucket(Call call) {
+  const Services& with = call.services;
+  if (with.backup == nullptr) co_return no_backups(call);
+  const Checked<BackupQuery> query = read_backup_query(call);
+  if (!query) co_return problem_response(query.error(), call.asked);
+  const kv::RangeRead& range = query->range;
+  const auto state = with.administration.state();
+  BucketContents contents;
+  if (query->empty) {
+    const Checked<bool> empty = co_await is_ordinary_empty(with, range.bucket, range.deadline);
+    if (!empty) co_return problem_response(empty.error(), call.asked);
+    contents.empty = *empty;
+  }
+  co_return json_response(call.asked,
+                          backup_bucket_json(*state, range.bucket, range.generation, contents));
+}
+
+Task<HttpResponse> get_backup_records(Call call) {
+  const Services& with = call.services;
+  if (with.backup == nullptr) co_return no_backups(call);
+  const Checked<BackupQuery> query = read_backup_query(call);
+  if (!query) co_return problem_response(query.error(), call.asked);
+  const kv::Outcome<RecordPage> page = co_await with.backup->read(query->range);
+  if (!page) co_return problem_response(problem_of(page.error()), call.asked);
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", "application/octet-stream");
+  set_body(response, call.asked, SharedBytes(encode_record_page(*page)));
+  call.unsent.count(response, call.asked);
+  co_return response;
+}
+
+Task<HttpResponse> post_backup_records(Call call) {
+  const Services& with = call.services;
+  const Checked<BackupQuery> query = read_backup_query(call);
+  if (!query) co_return problem_response(query.error(), call.asked);
+  RestoreBatch batch{call.name.bucket,  std::move(call.request.body), {}, query->repeated,
+                     with.clock.wall(), query->range.deadline};
+  const Checked<std::size_t> expired = read_restore_body(batch);
+  if (!expired) co_return problem_response(expired.error(), call.asked);
+  std::optional<Problem> problem = problem_with_generation(with, query->range);
+  if (problem) co_return problem_response(*problem, call.asked);
+  problem = co_await restore_ordinary(call, batch);
+  if (auto changed = problem_with_generation(with, query->range)) problem = std::move(changed);
+  if (!problem)
+    co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +
+                                            ",\"expired\":" + std::to_string(*expired) + "}\n");
+  // Other keys may be written. This also keeps a client from resending it without `repeated`.
+  problem->indeterminate = problem->indeterminate || problem->retryable;
+  co_return problem_response(*problem, call.asked);
+}
+
+}  // namespace ouro::api

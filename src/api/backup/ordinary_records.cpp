@@ -1,0 +1,82 @@
+// Restores keys into an eventually consistent bucket through the ordinary write path.
+#include "api/backup/record_transfer.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::string_view key,
+                      const RecordValue& value) {
+  kv::Put put;
+  put.name = {batch.bucket, std::string(key)};
+  put.value = batch.bytes_of(value);
+  put.content_type = value.content_type;
+  put.meta = value.meta;
+  put.deadline = batch.deadline;
+  put.ttl_seconds = batch.ttl_of(value);
+  if (with.metadata.view()->feature_level() >= 2) put.terms.restored_expiry = value.expires;
+  return put;
+}
+
+/// Writes all values, oldest first, with the context of one read. They replace what an earlier
+/// attempt left, and become siblings of each other.
+Task<void> replace_key(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
+                       std::optional<Problem>& problem) {
+  if (problem) co_return;
+  kv::Get get{{batch.bucket, std::string(record.key)}, std::nullopt, batch.deadline};
+  const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
+  if (!found) problem = problem_of(found.error());
+  for (auto value = record.values.rbegin(); !problem && value != record.values.rend(); ++value) {
+    kv::Put put = restoring_put(with, batch, record.key, *value);
+    put.context = found->context;
+    const kv::Outcome<kv::Written> written = co_await with.coordinator.put(std::move(put));
+    if (!written) problem = problem_of(written.error());
+  }
+}
+
+}  // namespace
+
+Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch) {
+  const Services& with = call.services;
+  // New keys with one value, which is nearly all, share messages and disk syncs.
+  std::vector<kv::Write> writes;
+  std::vector<const BackupRecord*> together, alone;
+  for (const BackupRecord& record : batch.records) {
+    const bool plain = !batch.repeated && record.values.size() == 1 && with.together != nullptr;
+    (plain ? together : alone).push_back(&record);
+    if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
+  }
+  if (!writes.empty()) {
+    const kv::ManyWritten outcomes =
+        co_await with.together->write_together(std::move(writes), batch.deadline, call.asked.trace);
+    for (std::size_t i = 0; i < outcomes.size(); ++i)
+      if (!outcomes[i] || !*outcomes[i]) alone.push_back(together[i]);
+  }
+  std::optional<Problem> problem;
+  std::vector<Task<void>> operations;
+  operations.reserve(alone.size());
+  for (const BackupRecord* const record : alone)
+    operations.push_back(replace_key(with, batch, *record, problem));
+  const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
+  if (!ran) co_return problem_of(ran.error());
+  co_return problem;
+}
+
+Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline) {
+  kv::RangeRead request;
+  request.generation = with.metadata.view()->bucket(bucket).generation;
+  request.bucket = std::move(bucket);
+  request.limit = 100;  // deleted keys count towards it on the replicas
+  request.deadline = deadline;
+  do {
+    const kv::Outcome<RecordPage> page = co_await with.backup->read(request);
+    if (!page) co_return problem_of(page.error());
+    if (!page->records.empty()) co_return false;
+    request.cursor = page->cursor;
+  } while (!request.cursor.empty());
+  co_return true;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,41 @@
+// What the backup routes do with the records of a bucket.
+#pragma once
+
+#include "api/http/route.hpp"
+#include "runtime/backup_records.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// The keys of one restore request. None of their values has expired at `now`.
+struct RestoreBatch {
+  std::string bucket{};
+  SharedBytes body{};  ///< Owns what the records point to.
+  std::vector<BackupRecord> records{};
+  bool repeated = false;  ///< An earlier attempt may have written some of the keys.
+  WallTime now = 0;
+  Instant deadline{};
+
+  SharedBytes bytes_of(const RecordValue& value) const {
+    return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),
+                     value.bytes.size());
+  }
+  /// Rounded up, and at most the longest TTL that a write may have. 0: the value never expires.
+  std::uint64_t ttl_of(const RecordValue& value) const {
+    constexpr std::uint64_t second = 1'000'000, longest = std::uint64_t{100} * 365 * 86'400;
+    return value.expires == 0 ? 0 : std::min((value.expires - now - 1) / second + 1, longest);
+  }
+};
+
+// After a problem some of the keys may be written; the request can be repeated with `repeated`.
+Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch);
+
+/// Whether the bucket has no keys, counting hints.
+Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline);
+
+}  // namespace ouro::api

@@ -1,0 +1,204 @@
+#include "api/http/access_gate.hpp"
+
+#include "api/http/access_watch.hpp"
+#include "api/http/negotiation.hpp"
+#include "api/http/route.hpp"
+#include "api/http/text.hpp"
+#include "runtime/coroutine.hpp"
+#include "security/token.hpp"
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using namespace std::chrono_literals;
+using security::AuthMode;
+
+constexpr Duration sweep_interval = 200ms;
+constexpr Duration grants_timeout = 2s;
+constexpr Duration grants_poll = 2ms;
+
+struct AuthorizationField {
+  unsigned count = 0;
+  std::string_view token;  ///< Of the last one, if its scheme is Bearer.
+};
+
+AuthorizationField authorization_of(const HttpHead& head) {
+  constexpr std::string_view name = "Authorization";
+  constexpr std::string_view scheme = "Bearer ";
+  AuthorizationField found;
+  for (const auto& [field, value] : head.fields) {
+    if (field.size() != name.size() || !same_ignoring_case(field, name)) continue;
+    ++found.count;
+    const bool bearer = same_ignoring_case(value.substr(0, scheme.size()), scheme);
+    found.token = bearer ? trimmed(value.substr(scheme.size())) : std::string_view();
+  }
+  return found;
+}
+
+bool is_open_to(const HttpHead& head, const Route* route) {
+  if (route == nullptr) return false;
+  if (route->permission.scope == Permission::Scope::browser_entry)
+    return asks_for_media(joined_field(head, "Accept"), "text/html", "application/json");
+  return route->permission.scope == Permission::Scope::anyone;
+}
+
+Problem unauthenticated(std::string detail) { return {401, "unauthenticated", std::move(detail)}; }
+
+Problem credentials_missing() {
+  return unauthenticated(
+      "authentication is required: send Authorization: Bearer TOKEN, or a client certificate");
+}
+
+Problem token_invalid() {
+  return unauthenticated("the token is not valid: it is malformed, unknown, expired or revoked");
+}
+
+Problem auth_unavailable(std::string detail) {
+  Problem problem(503, "auth_unavailable", std::move(detail));
+  problem.retryable = true;
+  problem.retry_after = 1;
+  return problem;
+}
+
+}  // namespace
+
+std::optional<Problem> AccessGate::problem_with_grants(const Route* route) const {
+  if (control_.loaded() && !control_.bounds_staleness()) return std::nullopt;
+  const security::Freshness freshness = control_.freshness(clock_.now());
+  if (freshness == security::Freshness::loading)
+    return auth_unavailable(
+        "this node has not loaded the current users and roles since it started: retry, or use "
+        "another node");
+  // Status and metrics show no keys, and are needed to find out why the node is cut off.
+  const bool diagnoses = route != nullptr && route->method == HttpMethod::get &&
+                         route->permission.scope == Permission::Scope::cluster &&
+                         Verbs{Verb::monitor, Verb::metrics}.has_all(route->permission.verbs);
+  if (freshness == security::Freshness::current || diagnoses) return std::nullopt;
+  return auth_unavailable(
+      "this node has not reached the metadata leader within auth_max_staleness_seconds, so its "
+      "users and roles may be out of date: use another node");
+}
+
+Checked<Caller> AccessGate::authenticate(const HttpHead& head, const Route* route,
+                                         Instant received) {
+  const AuthMode mode = control_.mode();
+  if (mode == AuthMode::off || is_open_to(head, route)) return Caller(this, route, nullptr);
+  const bool permissive = mode == AuthMode::permissive;
+  const AuthorizationField field = authorization_of(head);
+  // Clients that worked without authentication may send credentials that are meant for a proxy.
+  const bool has_token =
+      permissive ? field.token.starts_with(security::token_prefix) : field.count > 0;
+  const bool has_certificate = head.peer != nullptr && !head.peer->certificate_name.empty();
+  std::shared_ptr<const security::Principal> principal;
+  if (has_token && field.count == 1) principal = authenticator_.by_token(field.token, clock_);
+  if (!has_token && has_certificate)
+    principal = authenticator_.by_name(head.peer->certificate_name);
+  if (permissive && !has_token && principal == nullptr)
+    return Caller(this, route, authenticator_.anonymous());
+  if (!has_token && !has_certificate) return credentials_missing();
+  if (auto problem = problem_with_grants(route)) return *std::move(problem);
+  if (principal != nullptr) return Caller(this, route, std::move(principal));
+  if (!has_token)
+    return unauthenticated("there is no user with the common name of the client certificate");
+  if (field.count > 1) return unauthenticated("the Authorization header is given twice");
+  if (field.token.empty()) return credentials_missing();
+  if (!awaits_token(head, received)) return token_invalid();
+  return auth_unavailable(
+      "the token is newer than this node's metadata, or belongs to another cluster: retry, or use "
+      "another node");
+}
+
+bool AccessGate::awaits_token(const HttpHead& head, Instant received) const {
+  return control_.confirmed_at() < received &&
+         authenticator_.is_ahead(authorization_of(head).token);
+}
+
+Task<bool> AccessGate::confirm_grants(Instant since) {
+  const Instant deadline = clock_.now() + grants_timeout;
+  while (control_.confirmed_at() < since) {
+    if (clock_.now() >= deadline) co_return false;
+    control_.request_confirmation();
+    co_await sleep_until(clock_, clock_.now() + grants_poll);
+  }
+  co_return true;
+}
+
+std::optional<Problem> AccessGate::throttle(const Caller& caller) {
+  const security::Principal* const principal = caller.principal();
+  if (principal == nullptr) return std::nullopt;
+  if (principal->user.empty()) control_.counters.anonymous.add();
+  if (principal->limiter == nullptr) return std::nullopt;
+  if (caller.route() != nullptr && !caller.route()->permission.metered) return std::nullopt;
+  const Duration wait = principal->limiter->admit(clock_.now());
+  if (wait == Duration()) return std::nullopt;
+  Problem problem(429, "rate_limited",
+                  "user " + principal->user + " is limited to " +
+                      std::to_string(principal->limiter->per_second()) +
+                      " requests per second on each node; nothing was done");
+  problem.retryable = true;
+  problem.retry_after =
+      static_cast<unsigned>(std::chrono::ceil<std::chrono::seconds>(wait).count());
+  return problem;
+}
+
+std::optional<Problem> AccessGate::recheck(const Caller& caller) {
+  const AuthMode mode = control_.mode();
+  if (mode == AuthMode::off) return std::nullopt;
+  if (caller.user().empty()) {
+    if (mode == AuthMode::permissive) return std::nullopt;
+    return credentials_missing();
+  }
+  const security::Standing standing = authenticator_.standing(*caller.principal(), clock_);
+  if (standing == security::Standing::credentials_invalid)
+    return unauthenticated("the credentials expired or were revoked during the request");
+  if (standing == security::Standing::grants_reduced)
+    return Problem(403, "forbidden",
+                   "user " + caller.principal()->user +
+                       " lost a grant during the request: send it again to have it checked anew");
+  return problem_with_grants(caller.route());
+}
+
+void AccessGate::record_refusal(const AuditedRequest& request, const Problem& problem,
+                                AuditRecord record) {
+  security::AccessCounters& counters = control_.counters;
+  if (problem.status == 503) return counters.unavailable.add();
+  if (problem.status == 401) counters.unauthenticated.add();
+  if (problem.status == 403) counters.forbidden.add();
+  if (problem.status == 429) counters.rate_limited.add();
+  record.event = AuditRecord::Event::denial;
+  record.outcome = problem.code;
+  record.status = problem.status;
+  // The id is public, and shows which revoked or expired token is still in use.
+  std::string detail;
+  if (problem.status == 401)
+    if (const auto token = security::parse_token(authorization_of(request.head).token))
+      detail = "presented token " + std::string(token->id);
+  if (!detail.empty()) record.detail = detail;
+  write_audit(control_, clock_.wall(), &request, record);
+}
+
+std::string AccessGate::readiness_problem() const {
+  if (!enabled()) return {};
+  const security::Freshness freshness = control_.freshness(clock_.now());
+  if (freshness == security::Freshness::current) return {};
+  return freshness == security::Freshness::loading
+             ? "the node has not loaded the current users and roles"
+             : "the node's users and roles are older than auth_max_staleness_seconds";
+}
+
+void AccessGate::sweep() {
+  if (!enabled() || watches_->open.empty() || clock_.now() < next_sweep_) return;
+  next_sweep_ = clock_.now() + sweep_interval;
+  // A callback may end any watch, so no iterator is kept.
+  for (auto at = watches_->open.begin(); at != watches_->open.end();) {
+    const std::uint64_t id = at->first;
+    at->second->sweep();
+    at = watches_->open.upper_bound(id);
+  }
+}
+
+}  // namespace ouro::api

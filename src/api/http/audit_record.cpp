@@ -1,0 +1,76 @@
+#include "api/http/audit_record.hpp"
+
+#include "api/http/json_text.hpp"
+#include "api/http/route.hpp"
+#include "cluster/state/access_rules.hpp"
+#include "runtime/time_text.hpp"
+#include "security/access_control.hpp"
+#include "security/authenticator.hpp"
+#include "security/token.hpp"
+
+#include <array>
+
+namespace ouro::api {
+namespace {
+
+/// Bounds what a client can put into one field.
+constexpr std::size_t audit_text_max = 1024;
+constexpr std::size_t audit_hash_bytes = 16;
+
+void put_audit_text(std::string& line, std::string_view name, std::string_view text) {
+  if (text.empty()) return;
+  put_json_name(line, name);
+  put_json_text(line, text.substr(0, audit_text_max));
+}
+
+void put_audit_key(std::string& line, const std::string& name, std::string_view key, bool plain) {
+  if (plain || key.empty()) return put_json_bytes(line, name, key.substr(0, kv::key_size_max));
+  const std::string digest = security::secure_digest(key).substr(0, audit_hash_bytes);
+  put_audit_text(line, name + "_sha256", security::hex_of(digest));
+}
+
+void put_audit_request(std::string& line, const AuditedRequest& request) {
+  constexpr std::size_t method_max = 16;
+  const HttpHead& head = request.head;
+  if (const security::Principal* const principal = request.caller.principal())
+    put_audit_text(line, "token_id", principal->token_id);
+  if (head.peer != nullptr) {
+    put_audit_text(line, "source", head.peer->address);
+    put_audit_text(line, "certificate", head.peer->certificate_name);
+  }
+  put_audit_text(line, "request_id", request.request_id);
+  put_audit_text(line, "method", head.method_name.substr(0, method_max));
+  // The pattern and not the target, which may hold key names.
+  if (const Route* const route = request.caller.route()) put_audit_text(line, "route", route->path);
+}
+
+}  // namespace
+
+void write_audit(security::AccessControl& control, WallTime now, const AuditedRequest* request,
+                 const AuditRecord& record) {
+  constexpr std::array<std::string_view, 3> events{"change", "denial", "data"};
+  std::string line = R"({"time":")" + rfc3339(now) + '"';
+  put_audit_text(line, "node", control.node_name());
+  put_audit_text(line, "event", events.at(static_cast<std::size_t>(record.event)));
+  const std::string_view user = request != nullptr ? request->caller.user() : std::string_view();
+  if (user.empty()) line += R"(,"user":null)";
+  put_audit_text(line, "user", user);
+  if (request != nullptr)
+    put_audit_request(line, *request);
+  else
+    put_audit_text(line, "source", "node");
+  put_audit_text(line, "verb", cluster::verbs_text(record.verbs));
+  put_audit_text(line, "bucket", record.bucket);
+  const bool plain = control.settings()->audit_key_names;
+  if (record.key) put_audit_key(line, "key", *record.key, plain);
+  if (record.prefix) put_audit_key(line, "prefix", *record.prefix, plain);
+  put_audit_text(line, "name", record.name);
+  put_audit_text(line, "outcome", record.outcome);
+  if (record.status != 0) line.append(R"(,"status":)").append(std::to_string(record.status));
+  put_audit_text(line, "detail", record.detail);
+  line += "}\n";
+  const bool change = record.event == AuditRecord::Event::change;
+  (change ? control.change_log : control.access_log).append(line, now);
+}
+
+}  // namespace ouro::api

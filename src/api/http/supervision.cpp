@@ -1,0 +1,64 @@
+#include "api/http/supervision.hpp"
+
+#include "api/http/access_gate.hpp"
+#include "api/http/access_watch.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+std::optional<AuditRecord::Event> audit_event_of(const Route& route) {
+  const Permission& permission = route.permission;
+  const bool administrative = permission.scope == Permission::Scope::cluster ||
+                              permission.verbs == Verbs(Verb::bucket_admin);
+  if (administrative && permission.administers && route.method != HttpMethod::get)
+    return AuditRecord::Event::change;
+  if (permission.verbs == Verbs(Verb::backup)) return AuditRecord::Event::data;
+  return std::nullopt;
+}
+
+std::string_view audit_outcome_of(unsigned status) {
+  if (status < 400) return "ok";
+  return status == 500 || status == 504 ? "unknown" : "failed";
+}
+
+}  // namespace
+
+bool needs_supervision(const Caller& caller) {
+  if (caller.gate() == nullptr) return false;
+  const Permission::Scope scope = caller.route()->permission.scope;
+  return scope != Permission::Scope::key && scope != Permission::Scope::anyone &&
+         scope != Permission::Scope::browser_entry;
+}
+
+Task<HttpResponse> run_supervised(RouteRunner run, Call call) {
+  const Caller caller = call.caller;
+  const Route& route = *caller.route();
+  AccessGate& gate = *caller.gate();
+  const Asked asked = call.asked;
+  const kv::KeyName name = call.name;
+  const AuditedRequest request{caller, call.request.head, asked.request_id};
+  std::string description;
+  call.caller.describe_into(&description);
+  HttpResponse response = co_await run(route, std::move(call));
+  if (const auto event = audit_event_of(route); event && caller.principal() != nullptr) {
+    AuditRecord record{*event, audit_outcome_of(response.status), response.status,
+                       route.permission.verbs, name.bucket};
+    if (name.bucket.empty()) record.name = name.key;
+    if (!name.bucket.empty() && !name.key.empty()) record.key = name.key;
+    record.detail = description;
+    write_audit(gate.control(), gate.clock().wall(), &request, record);
+  }
+  if (response.stream != nullptr) guard_stream(response, caller);
+  if (route.method != HttpMethod::get || response.stream != nullptr) co_return response;
+  const std::optional<Problem> lost = gate.recheck(caller);
+  if (!lost) co_return response;
+  gate.record_refusal(request, *lost);
+  co_return problem_response(*lost, asked);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,32 @@
+// A node's encryption at rest, for GET /v1/encryption and the metrics.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// The files that one master key protects.
+struct KeyUsage {
+  std::string id;          ///< "plain" for files that are not encrypted.
+  bool active = false;     ///< New files are written this way.
+  bool available = false;  ///< The node can read these files.
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;
+};
+
+enum class RewriteState : std::uint8_t { idle, running, done, failed };
+
+struct EncryptionStatus {
+  std::string active_key;  ///< Empty if new files are not encrypted.
+  std::vector<KeyUsage> keys;
+  std::string key_error;   ///< Why the latest reload of the keys failed; empty if it did not.
+  std::string scan_error;  ///< Why `keys` may be out of date; empty if it is not.
+  RewriteState rewrite = RewriteState::idle;
+  std::string rewrite_error;
+};
+
+std::string encryption_json(const EncryptionStatus& status);
+
+}  // namespace ouro::api

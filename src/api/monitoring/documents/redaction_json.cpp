@@ -1,0 +1,42 @@
+#include "api/monitoring/documents/redaction_json.hpp"
+
+#include "api/http/json_parts.hpp"
+#include "base/base64.hpp"
+#include "cluster/state/access_rules.hpp"
+
+#include <string>
+
+namespace ouro::api {
+namespace {
+
+bool may_see_key(const Json& entry, const Caller& caller) {
+  const std::string bucket = entry.value("bucket", "");
+  Result<std::string> key = entry.value("key", "");
+  if (entry.contains("key_base64"))
+    key = decode_base64(entry.value("key_base64", ""), Base64::standard);
+  return key && (caller.may(Verb::list, bucket, *key) || caller.may(Verb::read, bucket, *key));
+}
+
+}  // namespace
+
+void hide_key_names(std::string_view name, NodeDocument& document, const Caller& caller) {
+  const bool names_keys = name == "slow" || name == "hot-keys" || name == "anti-entropy";
+  if (!names_keys || caller.may_bucket(Verb::list, cluster::all_buckets)) return;
+  Json own = Json::parse(document.text, nullptr, false);
+  if (!own.is_object()) return;
+  const char* const list = name == "slow" ? "requests" : "keys";
+  if (name != "anti-entropy" && own.contains(list))
+    for (Json& entry : own[list]) {
+      if (may_see_key(entry, caller)) continue;
+      entry.erase("key");
+      entry.erase("key_base64");
+      if (entry.contains("name")) entry["name"] = entry.value("bucket", "") + "/";
+      entry["redacted"] = true;
+    }
+  if (own.contains("scrub") && own["scrub"].contains("findings"))
+    for (Json& finding : own["scrub"]["findings"])
+      finding = "replicas differ; only a user who may list all buckets sees the details";
+  document.text = dump_json(own);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,63 @@
+#include "api/monitoring/metrics/metrics_parts.hpp"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace ouro::api {
+namespace {
+
+struct ShardTotals {
+  std::uint64_t leaders = 0, followers = 0, leaderless = 0, forgot = 0, stopped = 0;
+  std::uint64_t degraded = 0, largest = 0, prepared = 0;
+};
+
+ShardTotals total_shards(const strong::Report& report) {
+  ShardTotals totals;
+  for (const strong::ReplicaReport& replica : report.replicas) {
+    if (!replica.problem.empty())
+      ++totals.stopped;
+    else if (replica.forgot)
+      ++totals.forgot;
+    else if (replica.leaderless)
+      ++totals.leaderless;
+    else
+      ++(replica.leads ? totals.leaders : totals.followers);
+    totals.degraded += replica.missing_voters > 0 ? 1 : 0;
+    totals.largest = std::max(totals.largest, replica.bytes);
+    totals.prepared += replica.prepared;
+  }
+  return totals;
+}
+
+}  // namespace
+
+// Totals only: a series per shard would grow with the number of buckets.
+void write_shards(Exposition& out, const strong::Report& report) {
+  const ShardTotals totals = total_shards(report);
+  out.gauge("ouro_shard_replicas", "Replicas of strong buckets' shards on this node, by state.");
+  out.sample(number(totals.leaders), {{"state", "leader"}});
+  out.sample(number(totals.followers), {{"state", "follower"}});
+  out.sample(number(totals.leaderless), {{"state", "leaderless"}});
+  out.sample(number(totals.forgot), {{"state", "forgot"}});
+  out.sample(number(totals.stopped), {{"state", "stopped"}});
+  out.gauge("ouro_shards_degraded", "Shards led by this node that lack a voter.");
+  out.sample(number(totals.degraded));
+  out.gauge("ouro_shard_largest_bytes", "Estimated size of the largest shard led by this node.");
+  out.sample(number(totals.largest));
+  out.gauge("ouro_shard_prepared_transactions",
+            "Prepared transactions on shards led by this node.");
+  out.sample(number(totals.prepared));
+  out.gauge("ouro_shard_log_bytes", "Memory used by the Raft logs of shards.");
+  out.sample(number(report.log_bytes));
+  out.counter("ouro_shard_elections_won", "Terms in which this node began to lead a shard.");
+  out.sample(number(report.counters.terms));
+  out.counter("ouro_shard_requests", "Requests that this node served as a shard's leader.");
+  out.sample(number(report.counters.requests));
+  out.counter("ouro_shard_entries", "Log entries that this node proposed as a shard's leader.");
+  out.sample(number(report.counters.entries));
+  out.counter("ouro_shard_snapshots", "Completed snapshot streams of shards, by direction.");
+  out.sample(number(report.counters.snapshots_sent), {{"direction", "sent"}});
+  out.sample(number(report.counters.snapshots_received), {{"direction", "received"}});
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,33 @@
+#include "api/monitoring/vitals/tls_faults.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace ouro::api {
+
+std::vector<NodeFault> tls_faults(const Resources::Tls& tls, WallTime now) {
+  constexpr std::int64_t hour = 3600, day = 24 * hour;
+  std::vector<NodeFault> faults;
+  for (const Resources::Certificate& certificate : tls.certificates) {
+    const std::int64_t left = certificate.not_after - static_cast<std::int64_t>(now / 1'000'000);
+    if (left >= std::min(30 * day, (certificate.not_after - certificate.not_before) / 4)) continue;
+    std::string when = "has expired";
+    if (left >= 2 * day)
+      when = fmt::format("expires in {} days", left / day);
+    else if (left >= 0)
+      when = fmt::format("expires in less than {} h", left / hour + 1);
+    faults.push_back({left < 0 ? "certificate_expired" : "certificate_expiring",
+                      fmt::format("uses a TLS certificate ({}) that {}: replace its file",
+                                  certificate.use, when),
+                      certificate.use.ends_with("_ca") ? "ouro security init --dir NEW"
+                                                       : "ouro security node NAME --host HOST"});
+  }
+  if (!tls.reload_error.empty())
+    faults.push_back({"certificate_reload_failed",
+                      "still uses its previous TLS credentials: " + tls.reload_error,
+                      "ouro security node NAME --host HOST"});
+  return faults;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,45 @@
+#include "api/strong/conditions.hpp"
+
+#include "api/http/text.hpp"
+
+#include <optional>
+
+namespace ouro::api {
+
+strong::Revision revision_or_zero(std::string_view text) {
+  if (text.size() >= 2 && text.front() == '"' && text.back() == '"')
+    text = text.substr(1, text.size() - 2);
+  return strong::parse_revision(text).value_or(0);
+}
+
+strong::EtagList parse_etags(std::string_view list, bool weak) {
+  strong::EtagList parsed;
+  while (!list.empty()) {
+    std::string_view item = next_item(list);
+    parsed.any = parsed.any || item == "*";
+    if (weak && item.starts_with("W/")) item.remove_prefix(2);
+    if (const strong::Revision etag = revision_or_zero(item); etag != 0)
+      parsed.etags.push_back(etag);
+  }
+  return parsed;
+}
+
+Checked<strong::Fence> parse_fence(std::string_view text) {
+  if (const std::size_t colon = text.find(':'); colon != std::string_view::npos)
+    if (const auto short_token = strong::parse_revision(text.substr(colon + 1)))
+      return strong::Fence{std::string(text.substr(0, colon)), *short_token};
+  std::optional<std::string_view> lock, token;
+  bool well_formed = true;
+  while (!text.empty() && well_formed) {
+    std::string_view value = next_item(text, ';');
+    const std::string_view name = next_item(value, '=');
+    std::optional<std::string_view>& part = name == "lock" ? lock : token;
+    well_formed = (name == "lock" || name == "token") && !part && !value.empty();
+    part = trimmed(value);
+  }
+  if (!well_formed || !lock || !token)
+    return Problem(400, "bad_fence", "If-Fence must have the form lock=NAME;token=TOKEN");
+  return strong::Fence{std::string(*lock), revision_or_zero(*token)};
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,136 @@
+// Leases and locks. The last segment of the path, a lease id or a lock name, is Call::name.key.
+#include "api/http/authorize.hpp"
+#include "api/http/location.hpp"
+#include "api/http/routes.hpp"
+#include "api/http/text.hpp"
+#include "api/strong/conditions.hpp"
+#include "api/strong/request_json.hpp"
+#include "api/strong/response_json.hpp"
+#include "api/strong/strong_call.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+constexpr unsigned locks_page_max = 1000;
+
+Checked<unsigned> read_locks_limit(const Call& call) {
+  const std::string* const text = query_value(call, "limit");
+  const unsigned limit = text != nullptr ? parse_number(*text).value_or(0) : locks_page_max;
+  if (limit >= 1 && limit <= locks_page_max) return limit;
+  return bad_parameter("limit must be a number from 1 to " + std::to_string(locks_page_max));
+}
+
+}  // namespace
+
+Task<HttpResponse> grant_lease(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const Checked<std::uint64_t> ttl = parse_lease_ttl(call.request.body.view());
+  if (!ttl) co_return problem_response(ttl.error(), call.asked);
+  const strong::Outcome<strong::Lease> lease =
+      co_await call.services.strong->grant_lease(*target, *ttl, strong_caller(call));
+  if (!lease) co_return failure_response(lease.error(), call.asked);
+  HttpResponse response = json_response(call.asked, lease_json(*lease, false), 201);
+  const std::string path =
+      "/v1/leases/" + call.name.bucket + "/" + strong::format_revision(lease->id);
+  response.set("Location", location_for(call.request.head, path));
+  co_return response;
+}
+
+Task<HttpResponse> renew_lease(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const strong::Outcome<strong::Lease> lease = co_await call.services.strong->renew_lease(
+      *target, revision_or_zero(call.name.key), strong_caller(call));
+  if (!lease) co_return failure_response(lease.error(), call.asked);
+  co_return json_response(call.asked, lease_json(*lease, false));
+}
+
+Task<HttpResponse> get_lease(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  strong::Outcome<strong::Lease> lease =
+      co_await call.services.strong->show_lease(*target, revision_or_zero(call.name.key));
+  if (!lease) co_return failure_response(lease.error(), call.asked);
+  std::erase_if(lease->locks, [&call](const std::string& name) {
+    return !call.caller.may(Verb::lock, call.name.bucket, name);
+  });
+  co_return json_response(call.asked, lease_json(*lease, true));
+}
+
+Task<HttpResponse> revoke_lease(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const strong::Outcome<void> revoked = co_await call.services.strong->revoke_lease(
+      *target, revision_or_zero(call.name.key), strong_caller(call));
+  if (!revoked) co_return failure_response(revoked.error(), call.asked);
+  co_return new_response(204, call.asked);
+}
+
+Task<HttpResponse> acquire_lock(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  Checked<strong::Acquire> acquire = parse_acquire(call.request.body.view());
+  if (!acquire) co_return problem_response(acquire.error(), call.asked);
+  std::stop_source stop;
+  const std::stop_callback on_shutdown(call.services.shutdown, [&stop] { stop.request_stop(); });
+  const AccessWatch access(call, [&stop] { stop.request_stop(); });
+  acquire->name = call.name.key;
+  acquire->caller = strong_caller(call);
+  acquire->stop = stop.get_token();
+  const strong::Outcome<strong::LockGrant> grant =
+      co_await call.services.strong->acquire_lock(*target, *std::move(acquire));
+  if (const auto lost = access.problem()) co_return problem_response(*lost, call.asked);
+  if (!grant) co_return failure_response(grant.error(), call.asked);
+  co_return json_response(call.asked, lock_grant_json(*grant), grant->position == 0 ? 200 : 202);
+}
+
+Task<HttpResponse> release_lock(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const std::string* const token = query_value(call, "token");
+  if (token == nullptr)
+    co_return problem_response(bad_parameter("token is missing: pass the lock's fencing token"),
+                               call.asked);
+  strong::Fence fence{call.name.key, revision_or_zero(*token)};
+  const strong::Outcome<void> released =
+      co_await call.services.strong->release_lock(*target, std::move(fence), strong_caller(call));
+  if (!released) co_return failure_response(released.error(), call.asked);
+  co_return new_response(204, call.asked);
+}
+
+Task<HttpResponse> get_lock(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const strong::Outcome<strong::HeldLock> lock =
+      co_await call.services.strong->show_lock(*target, call.name.key);
+  if (!lock) co_return failure_response(lock.error(), call.asked);
+  co_return json_response(call.asked, held_lock_json(*lock));
+}
+
+Task<HttpResponse> list_locks(Call call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  const Checked<unsigned> limit = read_locks_limit(call);
+  if (!limit) co_return problem_response(limit.error(), call.asked);
+  const std::string* const first = query_value(call, "after");
+  std::string after = first != nullptr ? *first : "";
+  // The client continues after the last name that it sees, so a page cannot end up empty.
+  strong::HeldLocks visible{{}, true};
+  while (visible.more && visible.locks.empty()) {
+    strong::Outcome<strong::HeldLocks> page =
+        co_await call.services.strong->list_locks(*target, after, *limit);
+    if (!page) co_return failure_response(page.error(), call.asked);
+    visible = *std::move(page);
+    if (!visible.locks.empty()) after = visible.locks.back().name;
+    std::erase_if(visible.locks, [&call](const strong::HeldLock& lock) {
+      return !call.caller.may(Verb::lock, call.name.bucket, lock.name);
+    });
+  }
+  co_return json_response(call.asked, held_locks_json(visible));
+}
+
+}  // namespace ouro::api

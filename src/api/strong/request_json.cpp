@@ -1,0 +1,251 @@
+#include "api/strong/request_json.hpp"
+
+#include "api/http/json_reader.hpp"
+#include "api/http/value_meta.hpp"
+#include "api/strong/conditions.hpp"
+#include "base/base64.hpp"
+#include "kv/model/object.hpp"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+using TxnKind = strong::Operation::Kind;
+using CompareOn = strong::Compare::Target;
+
+/// Bounds the document before it is built: copying it recurses, and a value takes 16 bytes or more.
+std::optional<Problem> problem_with_structure(std::string_view body) {
+  constexpr std::size_t depth_max = 8, values_max = 50'000;
+  std::size_t depth = 0, values = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < body.size(); ++i) {
+    const char c = body[i];
+    if (c == '"') in_string = !in_string;
+    if (in_string) {
+      if (c == '\\') ++i;
+      continue;
+    }
+    if ((c == '{' || c == '[') && ++depth > depth_max)
+      return Problem(400, "bad_body", "the body is nested too deeply");
+    if ((c == '}' || c == ']') && depth > 0) --depth;
+    if (c == ',' && ++values > values_max)
+      return Problem(413, "txn_too_large", "the transaction has too many items: split it");
+  }
+  return std::nullopt;
+}
+
+std::optional<std::int64_t> int64_field(const nlohmann::json& object, const char* name) {
+  const auto field = object.find(name);
+  if (field == object.end() || !field->is_number_integer()) return std::nullopt;
+  constexpr auto largest = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
+  if (field->is_number_unsigned() && field->get<std::uint64_t>() > largest) return std::nullopt;
+  return field->get<std::int64_t>();
+}
+
+std::int64_t require_int64(JsonReader& reader, const char* name,
+                           std::optional<std::int64_t> value) {
+  if (!reader.has(name) || !value)
+    reader.fail("\"" + std::string(name) + "\" must be a 64-bit signed integer");
+  return value.value_or(0);
+}
+
+/// The field `name`, or the decoded field `encoded`.
+std::string read_bytes(JsonReader& reader, const char* name, const char* encoded) {
+  if (!reader.has(encoded)) return reader.text(name);
+  if (reader.has(name))
+    reader.fail("\"" + std::string(name) + "\" and \"" + encoded + "\" exclude each other");
+  Result<std::string> bytes = decode_base64(reader.text(encoded), Base64::standard);
+  if (bytes) return *std::move(bytes);
+  reader.fail("\"" + std::string(encoded) + "\" is not base64: " + bytes.error().message);
+  return {};
+}
+
+std::string read_txn_key(JsonReader& reader) {
+  std::string key = read_bytes(reader, "key", "key_base64");
+  if (key.empty() || key.size() > kv::key_size_max)
+    reader.fail("a key must have 1 to " + std::to_string(kv::key_size_max) + " bytes");
+  return key;
+}
+
+bool fits_in_header(std::string_view text) {
+  return std::ranges::none_of(text,
+                              [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
+}
+
+std::string read_txn_meta(JsonReader& reader) {
+  std::string meta;
+  const nlohmann::json items = reader.object("meta");
+  for (const auto& item : items.items()) {
+    std::string name = item.key();
+    for (char& c : name)
+      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    const auto* const text = item.value().get_ptr<const std::string*>();
+    if (is_meta_name(name) && text != nullptr && fits_in_header(*text))
+      add_meta(meta, name, *text);
+    else
+      reader.fail("\"meta\" must map valid header names to strings without control characters");
+  }
+  if (meta.size() > kv::meta_size_max)
+    reader.fail("\"meta\" may have at most " + std::to_string(kv::meta_size_max) + " bytes");
+  return meta;
+}
+
+void read_put_options(JsonReader& reader, strong::Operation& put) {
+  constexpr std::uint64_t ttl_max = 999'999'999;  // as for Ouro-TTL
+  if (reader.has("content_type")) {
+    std::string type = reader.text("content_type");
+    if (type.size() > kv::content_type_size_max || !fits_in_header(type))
+      reader.fail("\"content_type\" may have at most " + std::to_string(kv::content_type_size_max) +
+                  " bytes, and no control characters");
+    if (!type.empty()) put.content_type = std::move(type);
+  }
+  if (reader.has("meta")) put.meta = read_txn_meta(reader);
+  if (reader.has("lease")) put.lease = revision_or_zero(reader.text("lease"));
+  if (reader.has("ttl")) put.ttl_seconds = reader.number("ttl");
+  if (put.ttl_seconds > ttl_max)
+    reader.fail(Problem(400, "bad_ttl", "\"ttl\" is a number of seconds of at most 9 digits"));
+}
+
+Checked<strong::Operation> read_txn_operation(nlohmann::json item) {
+  constexpr std::array<std::string_view, 5> kinds{"get", "put", "append", "add", "delete"};
+  const std::optional<std::int64_t> by = int64_field(item, "by");
+  JsonReader reader(std::move(item));
+  strong::Operation operation;
+  const auto kind = std::ranges::find(kinds, reader.text("op"));
+  if (kind == kinds.end())
+    reader.fail("\"op\" must be get, put, append, add or delete");
+  else
+    operation.kind = static_cast<TxnKind>(kind - kinds.begin());
+  operation.key = read_txn_key(reader);
+  if (operation.kind == TxnKind::put || operation.kind == TxnKind::append) {
+    operation.value = SharedBytes(read_bytes(reader, "value", "value_base64"));
+    operation.content_type = "application/octet-stream";
+  }
+  if (operation.kind == TxnKind::put) read_put_options(reader, operation);
+  if (operation.kind == TxnKind::add) {
+    operation.by = require_int64(reader, "by", by);
+    operation.content_type = "text/plain";
+  }
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return operation;
+}
+
+Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
+  constexpr std::array<std::string_view, 6> operators{"==", "!=", "<", "<=", ">", ">="};
+  const std::optional<std::int64_t> number = int64_field(item, "number");
+  JsonReader reader(std::move(item));
+  strong::Compare compare;
+  compare.key = read_txn_key(reader);
+  const std::array given{reader.has("etag"), reader.has("value") || reader.has("value_base64"),
+                         reader.has("exists"), reader.has("number")};
+  if (std::ranges::count(given, true) == 1)
+    compare.target = static_cast<CompareOn>(std::ranges::find(given, true) - given.begin());
+  else
+    reader.fail(R"(a compare needs exactly one of "etag", "value", "exists" and "number")");
+  if (compare.target == CompareOn::etag) compare.etag = revision_or_zero(reader.text("etag"));
+  if (compare.target == CompareOn::value)
+    compare.value = SharedBytes(read_bytes(reader, "value", "value_base64"));
+  if (compare.target == CompareOn::exists) compare.exists = reader.flag("exists");
+  if (compare.target == CompareOn::number) compare.number = require_int64(reader, "number", number);
+  const auto op = std::ranges::find(operators, reader.has("op") ? reader.text("op") : "==");
+  const std::ptrdiff_t allowed = compare.target == CompareOn::number ? 6 : 2;
+  if (op - operators.begin() < allowed)
+    compare.op = static_cast<strong::Compare::Op>(op - operators.begin());
+  else
+    reader.fail("\"op\" must be == or !=; with \"number\" it may also be <, <=, > or >=");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return compare;
+}
+
+template <class Item>
+std::vector<Item> read_txn_list(JsonReader& reader, const char* name,
+                                Checked<Item> (*read_item)(nlohmann::json)) {
+  std::vector<nlohmann::json> objects = reader.objects(name);
+  std::vector<Item> items;
+  if (objects.size() > strong::txn_items_max) {
+    reader.fail(Problem(413, "txn_too_large",
+                        "\"" + std::string(name) + "\" has " + std::to_string(objects.size()) +
+                            " items: at most " + std::to_string(strong::txn_items_max) +
+                            " are allowed"));
+    return items;
+  }
+  items.reserve(objects.size());
+  for (nlohmann::json& object : objects) {
+    Checked<Item> item = Problem(400, "bad_body", "an item must be an object");
+    if (object.is_object()) item = read_item(std::move(object));
+    if (!item) {
+      Problem problem = item.error();
+      problem.detail.insert(0, std::string(name) + "[" + std::to_string(items.size()) + "]: ");
+      reader.fail(std::move(problem));
+      break;
+    }
+    items.push_back(*std::move(item));
+  }
+  return items;
+}
+
+/// Discarded if the body is not JSON, which JsonReader then reports.
+nlohmann::json small_document(std::string_view body) {
+  return nlohmann::json::parse(problem_with_structure(body) ? "" : body, nullptr, false);
+}
+
+}  // namespace
+
+Checked<strong::Txn> parse_txn(std::string_view body) {
+  if (auto problem = problem_with_structure(body)) return *std::move(problem);
+  JsonReader reader(body);
+  strong::Txn txn;
+  if (reader.has("fence")) {
+    JsonReader fence(reader.object("fence"));
+    txn.fence = strong::Fence{fence.text("lock"), revision_or_zero(fence.text("token"))};
+    if (auto problem = fence.problem()) reader.fail("fence: " + problem->detail);
+  }
+  txn.compare = read_txn_list(reader, "compare", read_txn_compare);
+  txn.then = read_txn_list(reader, "then", read_txn_operation);
+  txn.otherwise = read_txn_list(reader, "else", read_txn_operation);
+  if (auto problem = reader.problem()) return *std::move(problem);
+  if (txn.compare.empty() && txn.then.empty() && txn.otherwise.empty())
+    return Problem(400, "bad_body",
+                   R"(a transaction must name a key in "compare", "then" or "else")");
+  return txn;
+}
+
+Checked<std::uint64_t> parse_lease_ttl(std::string_view body) {
+  const nlohmann::json document = small_document(body);
+  JsonReader reader(document);
+  if (!reader.has("ttl") || !document.at("ttl").is_number())
+    reader.fail("\"ttl\" must be a number of seconds");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  const std::int64_t ttl = int64_field(document, "ttl").value_or(0);
+  if (ttl < 1 || static_cast<std::uint64_t>(ttl) > strong::lease_ttl_seconds_max)
+    return Problem(400, "bad_ttl",
+                   "the ttl of a lease must be a whole number of seconds from 1 to " +
+                       std::to_string(strong::lease_ttl_seconds_max));
+  return static_cast<std::uint64_t>(ttl);
+}
+
+Checked<strong::Acquire> parse_acquire(std::string_view body) {
+  JsonReader reader(small_document(body));
+  strong::Acquire acquire;
+  acquire.lease = revision_or_zero(reader.text("lease"));
+  const std::uint64_t wait = reader.has("wait") ? reader.number("wait") : 0;
+  if (wait > strong::lock_wait_seconds_max)
+    reader.fail("\"wait\" must be from 0 to " + std::to_string(strong::lock_wait_seconds_max) +
+                " seconds");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  acquire.wait = std::chrono::seconds(wait);
+  return acquire;
+}
+
+Checked<bool> parse_accept_data_loss(std::string_view body) {
+  JsonReader reader(small_document(body.empty() ? "{}" : body));
+  const bool accepted = reader.flag("accept_data_loss");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return accepted;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,120 @@
+#include "api/strong/strong_call.hpp"
+
+#include "api/data/kv_terms.hpp"
+#include "api/http/routes.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace ouro::api {
+namespace {
+
+constexpr std::array<std::string_view, 9> eventual_parameters{
+    "r", "w", "pr", "pw", "sloppy", "consistency", "durability", "partial", "reverse"};
+
+Problem problem_for(strong::FailureCode code, const std::string& detail) {
+  using Code = strong::FailureCode;
+  switch (code) {
+    case Code::invalid_argument:
+      return {400, "invalid_argument", detail};
+    case Code::not_strong:
+      return {400, "cas_needs_strong", detail};
+    case Code::bad_ttl:
+      return {400, "bad_ttl", detail};
+    case Code::forbidden:
+      return {403, "forbidden", detail};
+    case Code::lease_not_found:
+      return {404, "lease_not_found", detail};
+    case Code::lock_not_found:
+      return {404, "not_found", detail};
+    case Code::lock_held:
+      return {409, "lock_held", detail};
+    case Code::not_a_number:
+      return {409, "not_a_number", detail};
+    case Code::overflow:
+      return {409, "overflow", detail};
+    case Code::too_many:
+      return {409, "too_many", detail};
+    case Code::cursor_too_old:
+      return {410, "cursor_too_old", detail};
+    case Code::fenced:
+      return {412, "fenced", detail};
+    case Code::precondition_failed:
+      return {412, "precondition_failed", detail};
+    case Code::value_too_large:
+      return {413, "value_too_large", detail};
+    case Code::txn_too_large:
+      return {413, "txn_too_large", detail};
+    case Code::key_reused:
+      return {422, "idempotency_key_reused", detail};
+    case Code::no_leader:
+      return {503, "no_leader", detail};
+    case Code::overloaded:
+      return {503, "overloaded", detail};
+    case Code::key_busy:
+      return {503, "key_busy", detail};
+    case Code::timeout:
+      return {504, "timeout", detail};
+    case Code::no_space:
+      return {507, "no_space", detail};
+    case Code::storage:
+      break;
+  }
+  return {500, "storage", detail};
+}
+
+}  // namespace
+
+bool is_strong_bucket(const Services& services, std::string_view bucket) {
+  return services.metadata.view()->bucket(bucket).conflicts == cluster::Conflicts::strong;
+}
+
+Checked<strong::Target> strong_target(const Call& call) {
+  if (!is_strong_bucket(call.services, call.name.bucket))
+    return needs_strong_bucket("this request", call.name.bucket);
+  for (const auto& [name, value] : call.query) {
+    if (name == "order" && value == "token")
+      return bad_parameter("order=token does not apply to a strong bucket: it lists in key order");
+    if (std::ranges::find(eventual_parameters, name) != eventual_parameters.end())
+      return bad_parameter(name + " does not apply to a strong bucket: leave it out");
+  }
+  const Checked<KvTerms> terms = read_terms(call.query, 1);
+  if (!terms) return terms.error();
+  return strong::Target{call.name.bucket, call.request.received + terms->timeout};
+}
+
+strong::Caller strong_caller(const Call& call) {
+  return {std::string(call.caller.user()),
+          call.caller.may_bucket(Verb::bucket_admin, call.name.bucket)};
+}
+
+const std::string* query_value(const Call& call, std::string_view name) {
+  for (const auto& [parameter, value] : call.query)
+    if (parameter == name) return &value;
+  return nullptr;
+}
+
+Problem problem_of(const strong::Failure& failure) {
+  Problem problem = problem_for(failure.code, failure.detail);
+  problem.retryable = failure.retryable();
+  problem.indeterminate = failure.indeterminate;
+  if (problem.status == 503) problem.retry_after = 1;
+  return problem;
+}
+
+HttpResponse failure_response(const strong::Failure& failure, const Asked& asked) {
+  HttpResponse response = problem_response(problem_of(failure), asked);
+  if (failure.etag != 0) response.set("ETag", '"' + strong::format_revision(failure.etag) + '"');
+  return response;
+}
+
+kv::FoundValue found_value(strong::Value value, WallTime now) {
+  return {std::move(value.bytes),
+          std::move(value.content_type),
+          strong::format_revision(value.etag),
+          value.modified,
+          value.ttl_ms == 0 ? 0 : now + value.ttl_ms * 1000,
+          std::move(value.meta)};
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,27 @@
+// What all routes of strong buckets share: the target of a call, and its failures as problems.
+#pragma once
+
+#include "api/http/route.hpp"
+#include "strong/service.hpp"
+
+#include <string_view>
+
+namespace ouro::api {
+
+/// The bucket and the deadline. Problems: cas_needs_strong, and bad_parameter for a bad timeout or
+/// a parameter of eventually consistent buckets.
+Checked<strong::Target> strong_target(const Call& call);
+
+strong::Caller strong_caller(const Call& call);
+
+/// The value of a query parameter; null if it is absent.
+const std::string* query_value(const Call& call, std::string_view name);
+
+Problem problem_of(const strong::Failure& failure);
+/// The problem's response; for a failed precondition, with the current ETag.
+HttpResponse failure_response(const strong::Failure& failure, const Asked& asked);
+
+/// A stored value as the responses of all buckets take it. `now` dates its expiry.
+kv::FoundValue found_value(strong::Value value, WallTime now);
+
+}  // namespace ouro::api

@@ -1,0 +1,71 @@
+// The cluster as a backup or a restore sees it.
+#pragma once
+
+#include "backup/format/manifest.hpp"
+#include "runtime/backup_records.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+struct ClusterInfo {
+  std::uint64_t id = 0;
+  WallTime time = 0;
+  unsigned nodes = 1;  ///< That own data.
+};
+
+struct NamePage {
+  std::vector<std::string> names{};  ///< A name can recur.
+  std::string cursor{};              ///< Empty: this is the last page.
+  std::vector<std::string> missed{};
+};
+
+struct BucketState {
+  BucketInfo info{};
+  bool empty = false;  ///< Known only if it was asked for.
+};
+
+struct PageRequest {
+  std::string bucket{};
+  std::uint64_t generation = 0;
+  TokenRange range{};
+  std::size_t limit = 10'000;
+  std::string cursor{};
+};
+
+struct RecordBatch {
+  std::string bucket{};
+  std::uint64_t generation = 0;
+  std::string_view records{};
+  bool repeated = false;  ///< Some of the keys may have been written already.
+};
+
+/// Each call is one attempt, and may be repeated after a transient error (is_transient()).
+/// Error stale_epoch means that the bucket has another generation.
+/// Thread-safe.
+class Cluster {
+ public:
+  virtual ~Cluster() = default;
+
+  virtual Result<ClusterInfo> info() = 0;
+  /// Whether any node that responds encrypts its files.
+  virtual Result<bool> encrypts_at_rest() = 0;
+  virtual Result<NamePage> bucket_names(const std::string& cursor) = 0;
+  virtual Result<BucketState> bucket(const std::string& name, bool check_empty) = 0;
+  virtual Result<RecordPage> read(const PageRequest& request) = 0;
+  /// Users and roles, as JSON.
+  virtual Result<std::string> export_access() = 0;
+
+  virtual Status import_access(const std::string& access) = 0;
+  virtual Status configure(const std::string& bucket, const std::string& properties) = 0;
+  /// Deletes all keys. Succeeds if there is no such bucket.
+  virtual Status drop(const std::string& bucket, bool keep_properties) = 0;
+  /// Returns how many of the keys were left out because they have expired.
+  virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
+};
+
+}  // namespace ouro::backup

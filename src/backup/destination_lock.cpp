@@ -1,0 +1,156 @@
+#include "backup/destination_lock.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::string_view shared_prefix = "locks/shared-";
+constexpr std::string_view exclusive_prefix = "locks/exclusive-";
+constexpr int renewals_per_ttl = 12;
+constexpr const char* lock_content = "A run of ouro backup holds this lock.\n";
+
+/// The seconds in "locks/MODE-SECONDS-RANDOM"; nothing for another name.
+std::optional<std::uint32_t> ttl_in_name(std::string_view name) {
+  constexpr std::size_t random_size = 17;
+  if (!name.starts_with(shared_prefix) && !name.starts_with(exclusive_prefix)) return std::nullopt;
+  name.remove_prefix(name.find('-') + 1);
+  std::uint32_t seconds = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), seconds);
+  if (error != std::errc() || end + random_size != name.data() + name.size()) return std::nullopt;
+  return seconds;
+}
+
+Error lock_lapsed() {
+  return {ErrorCode::closed,
+          "the lock on the destination expired, because this run was paused or could not renew it; "
+          "run the command again"};
+}
+
+}  // namespace
+
+LockRivals find_rivals(const std::vector<StoredObject>& locks, const StoredObject& own) {
+  constexpr WallTime second = 1'000'000;  // also the resolution of a store's timestamps
+  LockRivals rivals;
+  for (const StoredObject& lock : locks) {
+    const std::optional<std::uint32_t> ttl = ttl_in_name(lock.name);
+    if (!ttl || lock.name == own.name) continue;
+    if (lock.modified + *ttl * second + second < own.modified)
+      rivals.expired.push_back(lock);
+    else if (own.name.starts_with(exclusive_prefix) || lock.name.starts_with(exclusive_prefix))
+      rivals.live.push_back(lock);
+  }
+  return rivals;
+}
+
+Result<std::vector<StoredObject>> list_all(ObjectStore& store, Environment& environment,
+                                           const std::string& folder) {
+  std::vector<StoredObject> objects;
+  std::string next;
+  do {
+    Result<ObjectListing> page =
+        with_retries(environment, [&] { return store.list(folder, next); });
+    if (!page) return page.error();
+    std::ranges::move(page->objects, std::back_inserter(objects));
+    next = std::move(page->next);
+  } while (!next.empty());
+  return objects;
+}
+
+Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
+  const std::lock_guard guard(writing_);
+  name_ = fmt::format("{}{}-{:016x}", mode == LockMode::shared ? shared_prefix : exclusive_prefix,
+                      ttl_.count(), environment_.next());
+  const Status written = with_retries(environment_, [this] {
+    renewed_ = environment_.elapsed();
+    return store_.put(name_, lock_content);
+  });
+  if (!written) return written.error();
+  Result<std::vector<StoredObject>> locks = list_all(store_, environment_, "locks/");
+  if (locks) {
+    const auto own = std::ranges::find(*locks, name_, &StoredObject::name);
+    if (own == locks->end()) {
+      locks = Error{ErrorCode::io, "the destination does not list an object that was just written"};
+    } else {
+      LockRivals rivals = find_rivals(*locks, *own);
+      // If this fails, the next run tries again.
+      for (const StoredObject& lock : rivals.expired) static_cast<void>(store_.remove(lock.name));
+      locks = std::move(rivals.live);
+    }
+  }
+  held_ = locks && locks->empty();
+  if (!held_) static_cast<void>(store_.remove(name_));  // it expires otherwise
+  return locks;
+}
+
+Status DestinationLock::acquire(LockMode mode) {
+  constexpr std::size_t rivals_max = 100;
+  std::map<std::string, WallTime> seen;
+  lapsed_ = false;
+  while (!environment_.interrupted()) {
+    const Result<std::vector<StoredObject>> rivals = try_acquire(mode);
+    if (!rivals) return rivals.error();
+    if (rivals->empty()) return {};
+    if (seen.empty())
+      environment_.notify(
+          fmt::format("waiting for {}: the lock of a run that was killed expires after {} s",
+                      rivals->front().name, ttl_in_name(rivals->front().name).value_or(0)));
+    for (const StoredObject& rival : *rivals)
+      if (seen.try_emplace(rival.name, rival.modified).first->second != rival.modified ||
+          seen.size() > rivals_max)
+        return Error{ErrorCode::exists, "the destination is locked by a running command (" +
+                                            rival.name + "); try again when it has finished"};
+    environment_.wait(500ms + std::chrono::milliseconds(environment_.below(1000)));
+  }
+  return interruption();
+}
+
+void DestinationLock::release() {
+  const std::lock_guard guard(writing_);
+  if (!held_.exchange(false)) return;
+  // It expires if this fails.
+  static_cast<void>(with_retries(environment_, [this] { return store_.remove(name_); }));
+}
+
+Status DestinationLock::check_age() {
+  if (environment_.elapsed() - renewed_.load() > Duration(ttl_) * 3 / 4) lapsed_ = true;
+  return lapsed_ ? lock_lapsed() : Status();
+}
+
+Status DestinationLock::keep() {
+  if (!held_) return {};
+  if (const Status young = check_age(); !young) return young;
+  const Duration began = environment_.elapsed();
+  if (began - renewed_.load() < Duration(ttl_) / renewals_per_ttl) return {};
+  const std::unique_lock guard(writing_, std::try_to_lock);
+  if (!guard.owns_lock() || !held_) return {};  // another thread renews or releases it
+  if (began < retry_at_) return {};
+  const bool written = store_.put(name_, lock_content).has_value();
+  if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
+  // A write that ends too late may have followed the lock's removal by a rival.
+  const Status young = check_age();
+  if (young && written) renewed_ = began;
+  return young;
+}
+
+Status DestinationLock::confirm() {
+  if (!held_) return {};
+  if (const Status young = check_age(); !young) return young;
+  std::unique_lock guard(writing_);
+  const std::string name = name_;
+  guard.unlock();
+  const Result<std::string> object = with_retries(environment_, [&] { return store_.get(name); });
+  if (!object && object.error().code != ErrorCode::not_found) return object.error();
+  if (!object) lapsed_ = true;
+  return keep();
+}
+
+}  // namespace ouro::backup

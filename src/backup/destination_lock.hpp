@@ -1,0 +1,64 @@
+// Keeps prune apart from all other runs on a destination.
+#pragma once
+
+#include "backup/environment.hpp"
+#include "backup/store/object_store.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+enum class LockMode : std::uint8_t { shared, exclusive };
+
+struct LockRivals {
+  std::vector<StoredObject> live{};     ///< They conflict with the own lock.
+  std::vector<StoredObject> expired{};  ///< Of any mode.
+};
+
+/// Judges a listing of locks. Ages are differences between the store's own timestamps, so the
+/// clocks of the machines that run backups do not matter.
+LockRivals find_rivals(const std::vector<StoredObject>& locks, const StoredObject& own);
+
+/// All objects below a folder. Each page is retried.
+Result<std::vector<StoredObject>> list_all(ObjectStore& store, Environment& environment,
+                                           const std::string& folder);
+
+/// A lease. A run writes a uniquely named object and then lists the others, because S3 servers do
+/// not all enforce conditional writes. Others treat the lock as expired `ttl` after its last
+/// renewal, and the holder gives it up for good a quarter earlier. Thread-safe.
+class DestinationLock {
+ public:
+  DestinationLock(ObjectStore& store, Environment& environment, std::chrono::seconds ttl)
+      : store_(store), environment_(environment), ttl_(ttl) {}
+
+  /// Waits for the locks of dead runs to expire. Error exists if a rival renews its lock.
+  Status acquire(LockMode mode);
+  void release();
+
+  /// Renews the lock if that is due, and fails with closed once it has lapsed. Succeeds if no lock
+  /// was acquired.
+  Status keep();
+  /// The same, and checks that no other run has removed the lock as expired.
+  Status confirm();
+
+ private:
+  /// Returns the live rivals, and holds the lock if there are none.
+  Result<std::vector<StoredObject>> try_acquire(LockMode mode);
+  Status check_age();
+
+  ObjectStore& store_;
+  Environment& environment_;
+  const std::chrono::seconds ttl_;
+  std::mutex writing_;  // of the lock's object; also guards the next two
+  std::string name_;
+  Duration retry_at_{};  // after a failed renewal
+  std::atomic<bool> held_ = false;
+  std::atomic<bool> lapsed_ = false;
+  std::atomic<Duration> renewed_{};  // when the last successful write began
+};
+
+}  // namespace ouro::backup

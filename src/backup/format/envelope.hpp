@@ -1,0 +1,49 @@
+// How an object of a backup is compressed, encrypted and checksummed. See docs/formats.md.
+#pragma once
+
+#include "backup/format/digest.hpp"
+#include "base/keyring.hpp"
+#include "base/random.hpp"
+#include "base/result.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace ouro::backup {
+
+/// The most bytes of an object, before and after compression.
+constexpr std::size_t object_size_max = std::size_t{256} << 20;
+
+enum class ObjectKind : std::uint8_t { chunk = 1, manifest = 2, journal = 3 };
+
+struct ObjectParts {
+  ObjectKind kind = ObjectKind::chunk;
+  std::string_view open{};     ///< Readable without the key, and authenticated with it.
+  std::string_view content{};  ///< Compressed and, with a key, encrypted.
+};
+
+/// `key` may be null. `random` gives the salt that makes the encryption key unique to the object.
+std::string seal_object(const ObjectParts& parts, const MasterKey* key, Random& random);
+
+/// An object whose checksum is right. The views point into it.
+struct Envelope {
+  MasterKeyId key = no_master_key;
+  std::string_view open{};
+  std::string_view salt{};
+  std::string_view head{};  ///< Everything before the payload.
+  std::string_view payload{};
+};
+
+/// Needs no key. Errors: corruption; unsupported for a later version.
+Result<Envelope> check_object(std::string_view object, ObjectKind kind);
+
+/// The content. `key` must be the one that the envelope names, or null if it names none.
+/// Error corruption.
+Result<std::string> open_object(const Envelope& envelope, const MasterKey* key);
+
+/// The name of a chunk: its SHA-256, or with a key an HMAC, which reveals nothing of the content.
+Digest chunk_id(std::string_view content, const MasterKey* key);
+
+}  // namespace ouro::backup

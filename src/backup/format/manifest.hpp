@@ -1,0 +1,81 @@
+// The manifest, which makes a set of chunks a backup. Pure code; see docs/formats.md.
+#pragma once
+
+#include "backup/format/envelope.hpp"
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+/// Both ends are included.
+struct TokenRange {
+  std::uint64_t first = 0;
+  std::uint64_t last = std::numeric_limits<std::uint64_t>::max();
+
+  bool operator==(const TokenRange&) const = default;
+};
+
+/// A token range of one bucket that was read completely.
+struct Segment {
+  TokenRange range{};
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;  ///< Of its records, uncompressed.
+  std::vector<Digest> chunks{};
+};
+
+struct BucketInfo {
+  std::string name{};
+  bool configured = false;  ///< Otherwise `properties` were the cluster's defaults.
+  std::uint64_t generation = 0;
+  std::string properties{};  ///< A JSON object.
+};
+
+struct BucketBackup {
+  BucketInfo info{};
+  std::vector<Segment> segments{};  ///< In token order. In a checkpoint, some may be absent.
+};
+
+/// The part of a manifest that is not encrypted, so that list and prune need no key.
+struct Summary {
+  std::string id{};
+  std::uint64_t cluster = 0;
+  WallTime started = 0;  ///< The backup has the writes that were acknowledged before this time.
+  WallTime finished = 0;
+  std::uint64_t buckets = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  std::vector<std::string> missed{};  ///< Nodes that could not be read, for some or all ranges.
+  MasterKeyId key = no_master_key;
+};
+
+struct Manifest {
+  Summary summary{};
+  std::string access{};  ///< Users and roles, as JSON.
+  std::vector<BucketBackup> buckets{};
+};
+
+/// Sets the summary's counts from the buckets.
+void count_totals(Manifest& manifest);
+
+std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random& random);
+
+struct ManifestIndex {
+  Summary summary{};
+  std::vector<Digest> chunks{};  ///< Of all segments, in order.
+};
+/// Errors: corruption, unsupported.
+Result<ManifestIndex> read_index(const Envelope& envelope);
+Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key);
+
+/// "000012-20261225T233330Z-1f2e3d4c". Ids sort by `sequence`, whatever clocks do.
+std::string make_backup_id(std::uint64_t sequence, WallTime time, std::uint32_t random);
+/// Nothing if `id` is not a backup id.
+std::optional<std::uint64_t> sequence_of(std::string_view id);
+
+}  // namespace ouro::backup

@@ -1,0 +1,168 @@
+#include "backup/http_cluster.hpp"
+
+#include "backup/client_pool.hpp"
+#include "client/client.hpp"
+#include "runtime/url.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+/// Longer than the routes' own deadlines.
+constexpr std::chrono::seconds cluster_request_timeout{70};
+
+Error error_of(const client::Answer& answer) {
+  if (answer.code == "no_such_route")
+    return {ErrorCode::unsupported, "the node's version has no backups; upgrade all nodes first"};
+  ErrorCode code = ErrorCode::io;
+  if (answer.retryable || answer.indeterminate || answer.status == 429 ||
+      (answer.status >= 502 && answer.status <= 504))
+    code = ErrorCode::busy;
+  if (answer.status == 401 || answer.status == 403) code = ErrorCode::denied;
+  if (answer.code == "unknown_bucket") code = ErrorCode::not_found;
+  if (answer.status == 410) code = ErrorCode::stale_epoch;
+  return {code, fmt::format("{} ({} {})",
+                            answer.detail.empty() ? "the node returned an error" : answer.detail,
+                            answer.status, answer.code)};
+}
+
+std::string bucket_path(const char* collection, const std::string& bucket) {
+  return fmt::format("/v1/backup/{}/{}", collection, percent_encode(bucket, false));
+}
+
+Status status_of(const Result<std::string>& response) {
+  return response ? Status() : response.error();
+}
+
+/// Applies `read` to the JSON of a response.
+template <class T>
+Result<T> parse_response(const Result<std::string>& response,
+                         T (*read)(const nlohmann::json&)) try {
+  if (!response) return response.error();
+  return read(nlohmann::json::parse(*response));
+} catch (const std::exception&) {
+  return Error{ErrorCode::io, "cannot parse the response; the server may be another service"};
+}
+
+class HttpCluster final : public Cluster {
+ public:
+  HttpCluster(std::vector<client::Endpoint> nodes, client::Credentials credentials)
+      : nodes_(std::move(nodes)), credentials_(std::move(credentials)) {}
+
+  Result<ClusterInfo> info() override {
+    return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
+      return ClusterInfo{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
+                         json.at("time_us"), json.at("nodes")};
+    });
+  }
+
+  Result<bool> encrypts_at_rest() override {
+    using Known = std::optional<bool>;
+    const Result<Known> known =
+        parse_response<Known>(send("GET", "/v1/encryption"), [](const nlohmann::json& json) {
+          Known any;
+          for (const nlohmann::json& node : json.at("nodes"))
+            if (node.contains("enabled")) any = any.value_or(false) || node.at("enabled") == true;
+          return any;
+        });
+    if (!known) return known.error();
+    if (!*known) return Error{ErrorCode::busy, "no node reported whether it encrypts at rest"};
+    return **known;
+  }
+
+  Result<NamePage> bucket_names(const std::string& cursor) override {
+    const std::string query = cursor.empty() ? "" : "?cursor=" + percent_encode(cursor, false);
+    return parse_response<NamePage>(
+        send("GET", "/v1/backup/buckets" + query), [](const nlohmann::json& json) {
+          return NamePage{json.at("buckets").get<std::vector<std::string>>(),
+                          json.value("cursor", ""),
+                          json.at("missed").get<std::vector<std::string>>()};
+        });
+  }
+
+  Result<BucketState> bucket(const std::string& name, bool check_empty) override {
+    const std::string target = bucket_path("buckets", name) + (check_empty ? "?empty=1" : "");
+    return parse_response<BucketState>(send("GET", target), [](const nlohmann::json& json) {
+      const nlohmann::json& properties = json.at("properties");
+      BucketInfo info{json.at("name"), json.at("configured"), json.at("generation"),
+                      properties.dump()};
+      return BucketState{std::move(info), json.value("empty", false)};
+    });
+  }
+
+  Result<RecordPage> read(const PageRequest& request) override {
+    std::string target = fmt::format("{}?generation={}&first={:016x}&last={:016x}&limit={}",
+                                     bucket_path("records", request.bucket), request.generation,
+                                     request.range.first, request.range.last, request.limit);
+    if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
+    Result<std::string> response = send("GET", target);
+    if (!response) return response.error();
+    return decode_record_page(*std::move(response));
+  }
+
+  Result<std::string> export_access() override { return send("GET", "/v1/auth/export"); }
+
+  Status import_access(const std::string& access) override {
+    return status_of(send("POST", "/v1/auth/import", access));
+  }
+
+  Status configure(const std::string& bucket, const std::string& properties) override {
+    return status_of(send("PUT", bucket_path("buckets", bucket), properties));
+  }
+
+  Status drop(const std::string& bucket, bool keep_properties) override {
+    const Status dropped = status_of(send(
+        "DELETE", bucket_path("buckets", bucket) + (keep_properties ? "?keep=properties" : "")));
+    return !dropped && dropped.error().code == ErrorCode::not_found ? Status() : dropped;
+  }
+
+  Result<std::uint64_t> write(const RecordBatch& batch) override {
+    const std::string target =
+        fmt::format("{}?generation={}{}", bucket_path("records", batch.bucket), batch.generation,
+                    batch.repeated ? "&repeated=1" : "");
+    return parse_response<std::uint64_t>(
+        send("POST", target, batch.records, "application/octet-stream"),
+        [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });
+  }
+
+ private:
+  Result<std::string> send(const char* method, const std::string& target,
+                           std::string_view body = {},
+                           const char* content_type = "application/json") {
+    std::vector<std::pair<std::string, std::string>> fields;
+    if (!body.empty()) fields.emplace_back("Content-Type", content_type);
+    Result<client::Answer> answer = clients_.with_client([&](client::Client& client) {
+      return client.send(method, target, std::string(body), fields, cluster_request_timeout);
+    });
+    if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
+      return Error{ErrorCode::io, answer.error().message};
+    if (!answer) return answer.error();
+    if (!answer->ok()) return error_of(*answer);
+    return std::move(answer->body);
+  }
+
+  /// Each client prefers another node. The pool calls this under its mutex.
+  client::Client make_client() {
+    client::Client client(nodes_, credentials_);
+    std::ranges::rotate(nodes_, nodes_.begin() + 1);
+    return client;
+  }
+
+  std::vector<client::Endpoint> nodes_;
+  const client::Credentials credentials_;
+  ClientPool<client::Client> clients_{[this] { return make_client(); }};
+};
+
+}  // namespace
+
+std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
+                                           client::Credentials credentials) {
+  return std::make_unique<HttpCluster>(std::move(nodes), std::move(credentials));
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,9 @@
+backup = declare_dependency(
+  link_with: static_library('backup', 'format/digest.cpp', 'format/envelope.cpp', 'format/manifest.cpp',
+    'store/directory_store.cpp', 'store/s3_location.cpp', 'store/s3_store.cpp', 'store/s3_xml.cpp', 'store/sigv4.cpp',
+    'destination_lock.cpp', 'repository.cpp', 'operations/catalog.cpp', 'operations/create.cpp',
+    'operations/parallel.cpp', 'operations/prune.cpp', 'operations/restore.cpp', 'operations/verify.cpp',
+    'http_cluster.cpp', 'operations/restore_plan.cpp',
+    override_options: light_optimization,
+    dependencies: [client, json, fmt, libcrypto, zstd, expat]),
+  dependencies: client)

@@ -1,0 +1,398 @@
+#include "backup/operations/create.hpp"
+
+#include "backup/operations/parallel.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <set>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t segments_per_bucket = 16;
+constexpr std::size_t small_bucket_size = std::size_t{2} << 20;
+constexpr int bucket_attempts_max = 5;
+constexpr Duration checkpoint_interval = 10s;
+
+/// A segment that is still to be read.
+struct SegmentTask {
+  BucketInfo bucket;
+  TokenRange range;
+  std::uint64_t estimate = 0;  ///< Bytes.
+};
+
+/// The bytes of a whole range, if `bytes` lie before `token`.
+std::uint64_t extrapolate(std::uint64_t bytes, TokenRange range, std::uint64_t token) {
+  constexpr double least_share = 1e-6;  // one partition can hold a whole page
+  const double share = static_cast<double>(std::max(token, range.first) - range.first) /
+                       static_cast<double>(range.last - range.first);
+  return share < least_share ? 0 : static_cast<std::uint64_t>(static_cast<double>(bytes) / share);
+}
+
+/// The segments of a large bucket that are not among the finished ones.
+std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
+  constexpr std::uint64_t width = TokenRange().last / segments_per_bucket + 1;
+  const auto is_finished = [&](TokenRange range) {
+    return std::ranges::count(bucket.segments, range, &Segment::range) > 0;
+  };
+  if (is_finished(TokenRange())) return {};
+  std::vector<TokenRange> ranges;
+  for (std::uint64_t i = 0; i < segments_per_bucket; ++i)
+    if (const TokenRange range{i * width, i * width + width - 1}; !is_finished(range))
+      ranges.push_back(range);
+  return ranges;
+}
+
+Error about_bucket(const std::string& bucket, const Error& error) {
+  if (error.code == ErrorCode::closed) return error;
+  return {error.code, "cannot back up bucket " + bucket + ": " + error.message};
+}
+
+class BackupRun {
+ public:
+  BackupRun(Cluster& cluster, Repository& repository, const CreateOptions& options)
+      : cluster_(cluster),
+        repository_(repository),
+        environment_(repository.environment()),
+        options_(options) {}
+
+  Result<CreateReport> run() {
+    if (const Status allowed = check_encryption(); !allowed) return allowed.error();
+    if (const Status locked = repository_.lock().acquire(LockMode::shared); !locked)
+      return locked.error();
+    const LockRelease release(repository_);
+    Status status = begin();
+    if (!status) return status.error();
+    status = read_buckets();
+    if (status) status = finish();
+    if (status) return report_;
+    save_checkpoint();
+    return status.error();
+  }
+
+ private:
+  Status check_encryption() {
+    if (repository_.active_key() != nullptr || options_.allow_unencrypted) return {};
+    const Result<bool> encrypts =
+        with_retries(environment_, [&] { return cluster_.encrypts_at_rest(); });
+    if (!encrypts) return encrypts.error();
+    if (!*encrypts) return {};
+    return Error{ErrorCode::invalid_argument,
+                 "the cluster encrypts its data at rest; pass --key-file to encrypt the backup, or "
+                 "--allow-unencrypted"};
+  }
+
+  Status begin() {
+    const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
+    if (!info) return info.error();
+    began_ = saved_ = environment_.elapsed();
+    start_time_ = summary_.started = info->time;
+    summary_.cluster = info->id;
+    if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
+    const Result<std::vector<std::string>> ids = repository_.backup_ids();
+    if (!ids) return ids.error();
+    if (const Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded)
+      return loaded;
+    const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
+    summary_.id =
+        make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
+    return {};
+  }
+
+  Status load_checkpoint(const std::vector<std::string>& finished) {
+    Result<Manifest> checkpoint = repository_.read_manifest(checkpoint_name(summary_.cluster));
+    if (!checkpoint && !is_damage(checkpoint.error())) return checkpoint.error();
+    if (!checkpoint || checkpoint->summary.key != summary_.key ||
+        std::ranges::count(finished, checkpoint->summary.id) > 0) {
+      environment_.notify("there is no interrupted backup to resume; starting a new one");
+      return {};
+    }
+    report_.resumed = true;
+    summary_.started = checkpoint->summary.started;
+    missed_.insert(checkpoint->summary.missed.begin(), checkpoint->summary.missed.end());
+    for (const BucketBackup& bucket : checkpoint->buckets) buckets_[bucket.info.name] = bucket;
+    return {};
+  }
+
+  Result<std::vector<std::string>> list_buckets() {
+    std::set<std::string> names;
+    std::string cursor;
+    do {
+      const Result<NamePage> page = read_patiently([&] { return cluster_.bucket_names(cursor); });
+      if (!page) return page.error();
+      names.insert(page->names.begin(), page->names.end());
+      cursor = page->cursor;
+    } while (!cursor.empty());
+    return std::vector<std::string>(names.begin(), names.end());
+  }
+
+  /// Reads every bucket, and again those that were truncated meanwhile.
+  Status read_buckets() {
+    Result<std::vector<std::string>> listed = list_buckets();
+    if (!listed) return listed.error();
+    std::vector<std::string> names = *std::move(listed);
+    std::erase_if(buckets_, [&](const auto& entry) {
+      return !std::ranges::binary_search(names, entry.first);
+    });
+    for (int attempt = 1; !names.empty(); ++attempt) {
+      if (attempt > bucket_attempts_max)
+        return about_bucket(names.front(),
+                            {ErrorCode::busy, "it was dropped or truncated in every attempt"});
+      tasks_.clear();
+      Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
+        return note_outcome(names[i], plan_bucket(names[i]));
+      });
+      if (!status) return status;
+      status =
+          run_parallel(tasks_.size(), options_.workers, [&](std::size_t i, const auto& cancelled) {
+            return note_outcome(tasks_[i].bucket.name, read_segment(tasks_[i], cancelled));
+          });
+      if (!status) return status;
+      names.assign(restarts_.begin(), restarts_.end());
+      for (const std::string& name : std::exchange(restarts_, {})) buckets_.erase(name);
+    }
+    return {};
+  }
+
+  Status note_outcome(const std::string& bucket, const Status& status) {
+    if (status) return {};
+    if (status.error().code != ErrorCode::stale_epoch) return about_bucket(bucket, status.error());
+    const std::lock_guard lock(mutex_);
+    if (restarts_.insert(bucket).second)
+      environment_.notify("restarting bucket " + bucket + ": " + status.error().message);
+    return {};
+  }
+
+  /// Reads a small bucket at once, and adds the tasks for any other.
+  Status plan_bucket(const std::string& name) {
+    const Result<BucketState> state =
+        with_retries(environment_, [&] { return cluster_.bucket(name, false); });
+    if (!state) return state.error();
+    BucketBackup bucket{state->info};
+    if (const Status kept = keep_finished(bucket); !kept) return kept;
+    update([&] { buckets_[name] = bucket; });
+    std::uint64_t estimate = 0;
+    if (!ranges_left(bucket).empty()) {
+      const Result<RecordPage> sample = read_sample(bucket.info);
+      if (!sample) return sample.error();
+      if (sample->cursor.empty()) return store_small_bucket(bucket.info, sample->records);
+      estimate = extrapolate(sample->records.size(), {}, sample->token) / segments_per_bucket;
+    }
+    const std::lock_guard lock(mutex_);
+    for (const TokenRange range : ranges_left(bucket)) {
+      tasks_.push_back({bucket.info, range, estimate});
+      total_ += estimate;
+    }
+    return {};
+  }
+
+  /// Takes over the checkpoint's segments whose chunks are intact.
+  Status keep_finished(BucketBackup& bucket) {
+    BucketBackup earlier;
+    update([&] {
+      if (const auto found = buckets_.find(bucket.info.name); found != buckets_.end())
+        earlier = found->second;
+    });
+    if (earlier.info.generation != bucket.info.generation) return {};
+    for (Segment& segment : earlier.segments) {
+      Status intact;
+      for (std::size_t i = 0; intact && i < segment.chunks.size(); ++i)
+        intact = environment_.interrupted() ? interruption()
+                                            : repository_.check_chunk(segment.chunks[i]);
+      if (!intact && !is_damage(intact.error())) return intact;
+      if (!intact) continue;
+      update([&] { report_.chunks_reused += segment.chunks.size(); });
+      bucket.segments.push_back(std::move(segment));
+    }
+    return {};
+  }
+
+  /// The first keys of a bucket. The cursor is empty if there are no others.
+  Result<RecordPage> read_sample(const BucketInfo& bucket) {
+    PageRequest request{bucket.name, bucket.generation, {}, options_.small_bucket_keys};
+    std::string records;
+    while (true) {
+      Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
+      if (!page) return page;
+      for (RecordIterator each(page->records); each.next() && request.limit > 0;) --request.limit;
+      records += page->records;
+      request.cursor = page->cursor;
+      if (!page->cursor.empty() && request.limit > 0 && records.size() < small_bucket_size)
+        continue;
+      page->records = std::move(records);
+      return page;
+    }
+  }
+
+  Status store_small_bucket(const BucketInfo& bucket, std::string_view records) {
+    Segment segment;
+    Chunker chunker(options_.chunks);
+    Status status = add_records(records, chunker, segment);
+    if (status) status = store_chunk(chunker, segment);
+    if (!status) return status;
+    update([&] {
+      done_ += segment.bytes;
+      total_ += segment.bytes;
+      buckets_[bucket.name].segments = {std::move(segment)};
+    });
+    return {};
+  }
+
+  Status read_segment(SegmentTask& task, const std::atomic<bool>& cancelled) {
+    PageRequest request{task.bucket.name, task.bucket.generation, task.range};
+    Segment segment{task.range};
+    Chunker chunker(options_.chunks);
+    do {
+      if (cancelled) return interruption();
+      const Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
+      if (!page) return page.error();
+      if (const Status added = add_records(page->records, chunker, segment); !added) return added;
+      request.cursor = page->cursor;
+      std::uint64_t estimate = extrapolate(segment.bytes, task.range, page->token);
+      if (estimate == 0) estimate = task.estimate;
+      estimate = page->cursor.empty() ? segment.bytes : std::max(estimate, segment.bytes);
+      update([&] {
+        done_ += page->records.size();
+        total_ += estimate - std::exchange(task.estimate, estimate);
+        environment_.progress("backing up", done_, total_);
+      });
+    } while (!request.cursor.empty());
+    if (const Status stored = store_chunk(chunker, segment); !stored) return stored;
+    bool due = false;
+    update([&] {
+      buckets_[task.bucket.name].segments.push_back(std::move(segment));
+      due = environment_.elapsed() - saved_ >= checkpoint_interval;
+      if (due) saved_ = environment_.elapsed();
+    });
+    if (due) save_checkpoint();
+    return {};
+  }
+
+  /// Reads a page with retries. If it misses a node for the first time, it is read twice more,
+  /// because that node may only have been busy.
+  template <class Read>
+  auto read_patiently(const Read& read) -> decltype(read()) {
+    for (int again = 2;; --again) {
+      if (environment_.interrupted()) return interruption();
+      auto page = with_retries(environment_, read);
+      if (!page) return page;
+      std::unique_lock lock(mutex_);
+      const auto is_known = [this](const std::string& node) { return missed_.contains(node); };
+      if (again == 0) missed_.insert(page->missed.begin(), page->missed.end());
+      if (std::ranges::all_of(page->missed, is_known)) return page;
+      lock.unlock();
+      environment_.wait(500ms);
+    }
+  }
+
+  Status add_records(std::string_view records, Chunker& chunker, Segment& segment) {
+    RecordIterator each(records);
+    while (each.next()) {
+      ++segment.keys;
+      if (!chunker.add(each.record().key, each.encoded())) continue;
+      if (const Status stored = store_chunk(chunker, segment); !stored) return stored;
+    }
+    segment.bytes += records.size();
+    return each.status();
+  }
+
+  Status store_chunk(Chunker& chunker, Segment& segment) {
+    if (chunker.empty()) return {};
+    const Result<Repository::StoredChunk> stored = repository_.store_chunk(chunker.take());
+    if (!stored) return stored.error();
+    segment.chunks.push_back(stored->id);
+    const std::lock_guard lock(mutex_);
+    ++(stored->written > 0 ? report_.chunks_written : report_.chunks_reused);
+    report_.bytes_written += stored->written;
+    return {};
+  }
+
+  Manifest manifest_so_far() {
+    const std::lock_guard lock(mutex_);
+    Manifest manifest{summary_};
+    manifest.summary.finished =
+        start_time_ + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
+    manifest.summary.missed.assign(missed_.begin(), missed_.end());
+    for (const auto& [name, bucket] : buckets_) {
+      const bool has_keys =
+          std::ranges::any_of(bucket.segments, [](const Segment& s) { return s.keys > 0; });
+      if (!has_keys && !bucket.info.configured) continue;  // it no longer exists
+      std::ranges::sort(manifest.buckets.emplace_back(bucket).segments, {},
+                        [](const Segment& segment) { return segment.range.first; });
+    }
+    count_totals(manifest);
+    return manifest;
+  }
+
+  /// If this fails, a resumed run only has more to read.
+  void save_checkpoint() {
+    const Manifest manifest = manifest_so_far();
+    if (manifest.summary.keys == 0) return;
+    static_cast<void>(
+        repository_.put(checkpoint_name(summary_.cluster),
+                        seal_manifest(manifest, repository_.active_key(), environment_)));
+  }
+
+  Status finish() {
+    const Result<std::string> access =
+        with_retries(environment_, [&] { return cluster_.export_access(); });
+    if (!access) return access.error();
+    Manifest manifest = manifest_so_far();
+    manifest.access = *access;
+    Status status = repository_.lock().confirm();
+    if (!status) return status;
+    const std::string name = manifest_name(summary_.id);
+    status = repository_.put(name, seal_manifest(manifest, repository_.active_key(), environment_));
+    if (status) status = repository_.lock().confirm();
+    if (!status) {
+      // The write may have landed after a prune deleted the chunks.
+      repository_.withdraw(name);
+      return status;
+    }
+    report_.summary = std::move(manifest.summary);
+    static_cast<void>(repository_.remove(checkpoint_name(summary_.cluster)));  // or a prune does
+    return {};
+  }
+
+  template <class Change>
+  void update(const Change& change) {
+    const std::lock_guard lock(mutex_);
+    change();
+  }
+
+  Cluster& cluster_;
+  Repository& repository_;
+  Environment& environment_;
+  const CreateOptions& options_;
+  Summary summary_;
+  WallTime start_time_ = 0;  // of this run, by the cluster's clock
+  Duration began_{};
+
+  std::mutex mutex_;  // guards the rest while workers run
+  std::map<std::string, BucketBackup> buckets_;
+  std::vector<SegmentTask> tasks_;
+  std::set<std::string> restarts_;
+  std::set<std::string> missed_;
+  CreateReport report_;
+  std::uint64_t done_ = 0, total_ = 0;
+  Duration saved_{};
+};
+
+}  // namespace
+
+std::string checkpoint_name(std::uint64_t cluster) {
+  return fmt::format("checkpoints/{:016x}", cluster);
+}
+
+Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,
+                                   const CreateOptions& options) {
+  return BackupRun(cluster, repository, options).run();
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,37 @@
+// Takes a backup.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/format/chunker.hpp"
+#include "backup/repository.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace ouro::backup {
+
+struct CreateOptions {
+  unsigned workers = 4;
+  bool allow_unencrypted = false;  ///< Even if the cluster encrypts at rest.
+  /// Keep the token ranges that an interrupted run finished. The backup then dates from that run.
+  bool resume = false;
+  ChunkSizes chunks{};
+  std::size_t small_bucket_keys = 1000;  ///< A bucket with more keys is read in parallel.
+};
+
+struct CreateReport {
+  Summary summary{};
+  std::uint64_t chunks_written = 0;
+  std::uint64_t chunks_reused = 0;
+  std::uint64_t bytes_written = 0;
+  bool resumed = false;
+};
+
+/// The object that records the finished ranges of a cluster's running or interrupted backup.
+std::string checkpoint_name(std::uint64_t cluster);
+
+/// Writes the manifest last. After a failure there is no new backup, and earlier ones are intact.
+Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,
+                                   const CreateOptions& options);
+
+}  // namespace ouro::backup

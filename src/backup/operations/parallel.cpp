@@ -1,0 +1,26 @@
+#include "backup/operations/parallel.hpp"
+
+#include <algorithm>
+#include <thread>
+#include <vector>
+
+namespace ouro::backup {
+
+Status run_parallel(std::size_t count, unsigned workers, const ParallelTask& task) {
+  std::atomic<std::size_t> next = 0;
+  std::atomic<bool> cancelled = false;
+  Status first_failure;
+  const auto work = [&] {
+    for (std::size_t index = next++; index < count && !cancelled; index = next++) {
+      const Status status = task(index, cancelled);
+      if (!status && !cancelled.exchange(true)) first_failure = status;
+    }
+  };
+  std::vector<std::thread> threads;
+  while (threads.size() + 1 < std::min<std::size_t>(workers, count)) threads.emplace_back(work);
+  work();
+  for (std::thread& thread : threads) thread.join();
+  return first_failure;
+}
+
+}  // namespace ouro::backup

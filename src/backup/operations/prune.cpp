@@ -1,0 +1,102 @@
+#include "backup/operations/prune.hpp"
+
+#include "backup/operations/catalog.hpp"
+#include "backup/operations/create.hpp"
+#include "backup/operations/parallel.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+
+namespace ouro::backup {
+namespace {
+
+/// Removes the chunks of a manifest or checkpoint from the sorted `candidates`.
+void spare_chunks(std::vector<Digest> used, std::vector<Digest>& candidates) {
+  std::ranges::sort(used);
+  std::erase_if(candidates,
+                [&used](const Digest& id) { return std::ranges::binary_search(used, id); });
+}
+
+/// Spares the chunks of interrupted backups, and returns the checkpoints that are of no use: those
+/// that a finished backup supersedes, and damaged ones.
+Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
+                                                   const std::vector<CatalogEntry>& catalog,
+                                                   std::vector<Digest>& candidates) {
+  std::map<std::string, std::uint64_t> newest;  // sequence numbers by checkpoint name
+  for (const CatalogEntry& entry : catalog)
+    newest[checkpoint_name(entry.summary.cluster)] = sequence_of(entry.summary.id).value_or(0);
+  std::vector<std::string> names, useless;
+  const Status listed = repository.for_each("checkpoints/", [&names](const StoredObject& object) {
+    const bool hexadecimal =
+        object.name.find_first_not_of("0123456789abcdef", object.name.find('/') + 1) ==
+        std::string::npos;
+    if (hexadecimal && object.name.size() == checkpoint_name(0).size())
+      names.push_back(object.name);
+  });
+  if (!listed) return listed.error();
+  for (const std::string& name : names) {
+    Result<ManifestIndex> index = repository.read_index(name);
+    if (!index && !is_damage(index.error())) return index.error();
+    if (index && sequence_of(index->summary.id) > newest[name])
+      spare_chunks(std::move(index->chunks), candidates);
+    else
+      useless.push_back(name);
+  }
+  return useless;
+}
+
+Status delete_objects(Repository& repository, std::size_t count, unsigned workers,
+                      const std::function<std::string(std::size_t)>& name_of) {
+  if (const Status locked = repository.lock().confirm(); !locked) return locked;
+  return run_parallel(count, workers, [&](std::size_t i, const auto&) -> Status {
+    if (repository.environment().interrupted()) return interruption();
+    return repository.remove(name_of(i));
+  });
+}
+
+}  // namespace
+
+Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& options) {
+  // Checked before locking, which would create a mistyped directory.
+  const Result<std::vector<std::string>> ids = repository.backup_ids();
+  if (!ids) return ids.error();
+  if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
+  const Status locked = options.dry_run ? Status() : repository.lock().acquire(LockMode::exclusive);
+  if (!locked) return locked.error();
+  const LockRelease release(repository);
+  Result<ChunkInventory> inventory = list_chunks(repository);
+  if (!inventory) return inventory.error();
+  const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, &inventory->chunks);
+  if (!catalog) return catalog.error();
+
+  PruneReport report{expired_backups(*catalog, std::max<std::size_t>(options.keep, 1))};
+  std::vector<Digest>& unused = inventory->chunks;
+  for (const CatalogEntry& entry : *catalog) {
+    if (std::ranges::count(report.deleted, entry.summary.id) > 0) continue;
+    Result<ManifestIndex> index = repository.read_index(manifest_name(entry.summary.id));
+    if (!index)
+      return Error{index.error().code,
+                   index.error().message +
+                       "; nothing was deleted, because the chunks of that backup are unknown"};
+    report.kept.push_back(entry.summary.id);
+    spare_chunks(std::move(index->chunks), unused);
+  }
+  Result<std::vector<std::string>> names = spare_checkpoints(repository, *catalog, unused);
+  if (!names) return names.error();
+  report.chunks_deleted = unused.size();
+  report.dry_run = options.dry_run;
+  if (options.dry_run) return report;
+
+  std::ranges::transform(report.deleted, std::back_inserter(*names), manifest_name);
+  std::ranges::copy(inventory->partials, std::back_inserter(*names));
+  Status status =
+      delete_objects(repository, names->size(), 1, [&](std::size_t i) { return (*names)[i]; });
+  if (status)
+    status = delete_objects(repository, unused.size(), options.workers,
+                            [&](std::size_t i) { return chunk_name(unused[i]); });
+  if (!status) return status.error();
+  return report;
+}
+
+}  // namespace ouro::backup

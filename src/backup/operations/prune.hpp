@@ -1,0 +1,29 @@
+// Deletes old backups and the chunks that only they used.
+#pragma once
+
+#include "backup/repository.hpp"
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+struct PruneOptions {
+  std::size_t keep = 1;  ///< Complete backups of each cluster; at least 1.
+  bool dry_run = false;
+  unsigned workers = 4;
+};
+
+struct PruneReport {
+  std::vector<std::string> deleted{};  ///< Ids.
+  std::vector<std::string> kept{};
+  std::size_t chunks_deleted = 0;
+  bool dry_run = false;
+};
+
+/// Needs no key. Deletes manifests before chunks, so that an interruption leaves no damaged backup.
+/// Deletes nothing if a manifest is unreadable, because its chunks are then unknown.
+Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& options);
+
+}  // namespace ouro::backup

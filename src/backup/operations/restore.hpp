@@ -1,0 +1,40 @@
+// Restores a backup into a running cluster.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/repository.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+struct RestoreOptions {
+  std::string backup{};                ///< An id or its number. Empty: the latest.
+  std::vector<std::string> buckets{};  ///< Empty: all.
+  std::string rename{};                ///< The new name of the only bucket; may be empty.
+  bool access = false;                 ///< Also restore users and roles.
+  unsigned workers = 4;
+  /// Decides whether these non-empty buckets are replaced. Null: they are not.
+  std::function<bool(const std::vector<std::string>&)> may_replace{};
+};
+
+struct RestoreReport {
+  Summary backup{};
+  std::vector<std::string> buckets{};
+  std::uint64_t keys = 0;     ///< Written by this run.
+  std::uint64_t expired = 0;  ///< Keys left out because they have expired since the backup.
+  bool resumed = false;
+  /// Chunks that could not be read. All others were restored.
+  std::vector<std::string> problems{};
+};
+
+/// Continues an interrupted restore of the same buckets into the same cluster, unless one of them
+/// was dropped or truncated since. Errors that leave the cluster unchanged: exists for non-empty
+/// buckets that may not be replaced; corruption if a backup that would replace some is damaged.
+Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
+                                     const RestoreOptions& options);
+
+}  // namespace ouro::backup

@@ -1,0 +1,113 @@
+#include "backup/operations/restore_plan.hpp"
+
+#include "base/coding.hpp"
+#include "base/hash.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <set>
+
+namespace ouro::backup {
+
+Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
+                                                 const std::vector<std::string>& names,
+                                                 const std::string& rename) {
+  std::set<std::string> wanted(names.begin(), names.end());
+  std::vector<BucketBackup> selected;
+  for (const BucketBackup& bucket : manifest.buckets)
+    if (names.empty() || wanted.erase(bucket.info.name) > 0) selected.push_back(bucket);
+  if (!wanted.empty())
+    return Error{ErrorCode::not_found,
+                 "backup " + manifest.summary.id + " has no bucket " + *wanted.begin()};
+  if (rename.empty()) return selected;
+  if (selected.size() != 1)
+    return Error{ErrorCode::invalid_argument, "--as needs exactly one bucket; pass one --bucket"};
+  selected.front().info.name = rename;
+  return selected;
+}
+
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
+  nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
+  if (!properties.is_object())
+    return Error{ErrorCode::corruption,
+                 "the properties of bucket " + bucket.name + " are not JSON"};
+  FittedProperties fitted;
+  for (const char* const name : {"r", "w", "pr", "pw"}) {
+    const auto quorum = properties.find(name);
+    if (quorum == properties.end() || !quorum->is_number_unsigned() || *quorum <= nodes) continue;
+    *quorum = nodes;
+    fitted.lowered = true;
+  }
+  fitted.final = properties.dump();
+  return fitted;
+}
+
+Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
+                           const BucketState& target) {
+  const bool same = properties == target.info.properties;
+  Preparation steps;
+  steps.truncate = same && !target.empty;
+  steps.drop = !same && !target.empty;
+  steps.configure = !same || (source.configured && !target.info.configured);
+  return steps;
+}
+
+Result<std::vector<std::string_view>> split_batches(std::string_view records) {
+  constexpr std::size_t batch_size = std::size_t{1} << 20;
+  std::vector<std::string_view> batches;
+  std::size_t count = 0;
+  RecordIterator each(records);
+  while (each.next()) {
+    const std::string_view record = each.encoded();
+    if (count == 0 || count == restore_records_max ||
+        batches.back().size() + record.size() > batch_size) {
+      batches.push_back(record);
+      count = 0;
+    } else {
+      batches.back() = {batches.back().data(), batches.back().size() + record.size()};
+    }
+    ++count;
+  }
+  if (const Status status = each.status(); !status) return status.error();
+  return batches;
+}
+
+bool is_recent(const RestoreJournal& journal, WallTime now) {
+  constexpr WallTime day = WallTime{86'400} * 1'000'000;
+  return now < journal.saved + day;
+}
+
+std::string journal_name(std::uint64_t cluster, const std::vector<std::string>& names,
+                         const std::string& rename) {
+  std::string selection;
+  put_sized(selection, rename);
+  for (const std::string& name : std::set<std::string>(names.begin(), names.end()))
+    put_sized(selection, name);
+  return fmt::format("restores/{:016x}-{:016x}", cluster, hash64(selection));
+}
+
+std::string seal_journal(const RestoreJournal& journal, Random& random) {
+  std::string open;
+  put_sized(open, journal.backup);
+  for (const std::uint64_t number : {journal.saved, journal.done, journal.started})
+    put_varint(open, number);
+  for (const std::uint64_t generation : journal.generations) put_varint(open, generation);
+  return seal_object({ObjectKind::journal, open, {}}, nullptr, random);
+}
+
+Result<RestoreJournal> open_journal(std::string_view object) {
+  const Result<Envelope> envelope = check_object(object, ObjectKind::journal);
+  if (!envelope) return envelope.error();
+  Reader reader(envelope->open);
+  RestoreJournal journal;
+  journal.backup = reader.sized();
+  for (std::uint64_t* const number : {&journal.saved, &journal.done, &journal.started})
+    *number = reader.varint();
+  while (reader.ok() && !reader.rest().empty()) journal.generations.push_back(reader.varint());
+  if (!reader.ok()) return Error{ErrorCode::corruption, "it does not decode"};
+  return journal;
+}
+
+}  // namespace ouro::backup

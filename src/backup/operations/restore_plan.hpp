@@ -1,0 +1,58 @@
+// The decisions of a restore, and its journal. Pure code.
+#pragma once
+
+#include "backup/cluster.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+/// The buckets to restore, under the names that they get. `names` empty: all. Errors: not_found;
+/// invalid_argument if `rename` is set and there is not exactly one.
+Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
+                                                 const std::vector<std::string>& names,
+                                                 const std::string& rename);
+
+struct FittedProperties {
+  std::string final{};   ///< With quorums that a cluster of this size can meet.
+  bool lowered = false;  ///< A quorum was lowered.
+};
+/// Error corruption if the properties are not a JSON object.
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
+
+/// What makes a bucket of the cluster ready for the backup's keys.
+struct Preparation {
+  bool truncate = false;
+  bool drop = false;
+  bool configure = false;
+
+  bool operator==(const Preparation&) const = default;
+};
+Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
+                           const BucketState& target);
+
+/// Splits a chunk into the bodies of restore requests. Error corruption.
+Result<std::vector<std::string_view>> split_batches(std::string_view records);
+
+/// The progress of a restore through the chunks of its buckets, in manifest order.
+struct RestoreJournal {
+  std::string backup{};
+  WallTime saved = 0;                        ///< By the cluster's clock.
+  std::vector<std::uint64_t> generations{};  ///< Of the target buckets.
+  std::uint64_t done = 0;                    ///< All chunks before this one are restored.
+  std::uint64_t started = 0;                 ///< No chunk from this one on was begun.
+};
+
+/// An abandoned restore must not turn a much later one into its continuation.
+bool is_recent(const RestoreJournal& journal, WallTime now);
+
+std::string journal_name(std::uint64_t cluster, const std::vector<std::string>& names,
+                         const std::string& rename);
+std::string seal_journal(const RestoreJournal& journal, Random& random);
+/// Errors: corruption, unsupported.
+Result<RestoreJournal> open_journal(std::string_view object);
+
+}  // namespace ouro::backup

@@ -1,0 +1,87 @@
+#include "backup/operations/verify.hpp"
+
+#include "backup/operations/catalog.hpp"
+#include "backup/operations/parallel.hpp"
+#include "runtime/backup_records.hpp"
+
+#include <mutex>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+Status verify_chunk(Repository& repository, const Digest& id, const MasterKey* key) {
+  if (repository.environment().interrupted()) return interruption();
+  const Result<std::string> records = repository.read_chunk(id, key);
+  if (!records) return records.error();
+  RecordIterator each(*records);
+  while (each.next()) continue;
+  if (each.status()) return {};
+  return Error{ErrorCode::corruption, chunk_name(id) + " is damaged: its records do not decode"};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> ChunkVerifier::verify(const std::vector<BucketBackup>& buckets,
+                                                       const MasterKey* key) {
+  std::vector<std::pair<Digest, std::uint64_t>> unknown;  // with their approximate sizes
+  std::uint64_t done = 0, total = 0;
+  for (const BucketBackup& bucket : buckets)
+    for (const Segment& segment : bucket.segments)
+      for (const Digest& id : segment.chunks)
+        if (!known_.contains(id))
+          total += unknown.emplace_back(id, segment.bytes / segment.chunks.size()).second;
+  std::mutex mutex;
+  const Status read = run_parallel(unknown.size(), workers_, [&](std::size_t i, const auto&) {
+    Status intact = verify_chunk(repository_, unknown[i].first, key);
+    if (!intact && !is_damage(intact.error())) return intact;
+    const std::lock_guard lock(mutex);
+    known_[unknown[i].first] = intact ? "" : intact.error().message;
+    repository_.environment().progress("verifying", done += unknown[i].second, total);
+    return Status();
+  });
+  if (!read) return read.error();
+  std::vector<std::string> problems;
+  for (const BucketBackup& bucket : buckets)
+    for (const Segment& segment : bucket.segments)
+      for (const Digest& id : segment.chunks)
+        if (!known_[id].empty())
+          problems.push_back("bucket " + bucket.info.name + ": " + known_[id]);
+  return problems;
+}
+
+Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
+                                                   const std::string& wanted, unsigned workers) {
+  Result<std::vector<std::string>> ids = repository.backup_ids();
+  if (!ids) return ids.error();
+  if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
+  if (const Result<bool> locked = repository.lock_for_reading(); !locked) return locked.error();
+  const LockRelease release(repository);
+  ids = repository.backup_ids();  // a prune may have run before the lock was free
+  if (!ids) return ids.error();
+  if (!wanted.empty()) {
+    const Result<std::string> id = find_backup(*ids, wanted);
+    if (!id) return id.error();
+    *ids = {*id};
+  }
+  ChunkVerifier verifier(repository, workers);
+  std::vector<VerifiedBackup> backups;
+  std::size_t without_key = 0;
+  for (const std::string& id : *ids) {
+    const Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
+    if (!manifest) {
+      const Error& error = manifest.error();
+      const bool lacks_key = error.code == ErrorCode::invalid_argument;
+      if (lacks_key && ++without_key == ids->size()) return error;
+      if (!lacks_key && !is_damage(error) && error.code != ErrorCode::unsupported) return error;
+      backups.push_back({Summary{id}, {error.message}});
+      continue;
+    }
+    auto problems = verifier.verify(manifest->buckets, *repository.key_of(manifest->summary));
+    if (!problems) return problems.error();
+    backups.push_back({manifest->summary, *std::move(problems)});
+  }
+  return backups;
+}
+
+}  // namespace ouro::backup

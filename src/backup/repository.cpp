@@ -1,0 +1,173 @@
+#include "backup/repository.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+constexpr std::string_view manifest_folder = "manifests/";
+
+/// Words an error of reading or decoding the object `name`.
+Error about_object(const std::string& name, const Error& error) {
+  if (error.code == ErrorCode::not_found) return {error.code, name + " is missing"};
+  if (error.code == ErrorCode::corruption)
+    return {error.code, name + " is damaged: " + error.message};
+  if (error.code == ErrorCode::unsupported) return {error.code, name + ": " + error.message};
+  return error;
+}
+
+Result<Envelope> envelope_of(const Result<std::string>& object, ObjectKind kind) {
+  return object ? check_object(*object, kind) : Result<Envelope>(object.error());
+}
+
+}  // namespace
+
+std::string chunk_name(const Digest& id) {
+  const std::string hex = to_hex(view_of(id));
+  return "chunks/" + hex.substr(0, 2) + "/" + hex;
+}
+
+std::optional<Digest> chunk_in_name(std::string_view name) {
+  const std::optional<Digest> id = digest_from_hex(name.substr(name.rfind('/') + 1));
+  return id && chunk_name(*id) == name ? id : std::nullopt;
+}
+
+std::string manifest_name(const std::string& id) { return std::string(manifest_folder) + id; }
+
+Result<bool> Repository::lock_for_reading() {
+  const Status locked = lock_.acquire(LockMode::shared);
+  if (locked) return true;
+  const ErrorCode code = locked.error().code;
+  if (code != ErrorCode::denied && code != ErrorCode::io && code != ErrorCode::no_space)
+    return locked.error();
+  environment_.notify("warning: continuing without a lock, so do not run prune meanwhile: " +
+                      locked.error().message);
+  return false;
+}
+
+Result<const MasterKey*> Repository::key_of(const Summary& backup) const {
+  const MasterKey* const key = keys_ != nullptr ? keys_->find(backup.key) : nullptr;
+  if (key != nullptr || (backup.key == no_master_key && active_key() == nullptr)) return key;
+  std::string message = "backup " + backup.id;
+  if (backup.key == no_master_key)
+    message += " is not encrypted, so the key cannot authenticate it; omit --key-file to use it";
+  else
+    message += " is encrypted with key " + key_id_text(backup.key) +
+               (keys_ == nullptr ? "; pass --key-file" : ", which is not in the key file");
+  return Error{ErrorCode::invalid_argument, std::move(message)};
+}
+
+Result<std::string> Repository::get(const std::string& name) {
+  return with_retries(environment_, [&]() -> Result<std::string> {
+    const Status locked = lock_.keep();
+    return locked ? store_.get(name) : Result<std::string>(locked.error());
+  });
+}
+
+Status Repository::put(const std::string& name, const std::string& bytes) {
+  if (bytes.size() > object_size_max)
+    return Error{ErrorCode::unsupported, name + " would be larger than 256 MiB"};
+  return with_retries(environment_, [&] {
+    const Status locked = lock_.keep();
+    return locked ? store_.put(name, bytes) : locked;
+  });
+}
+
+Status Repository::remove(const std::string& name) {
+  return with_retries(environment_, [&] {
+    const Status locked = lock_.keep();
+    return locked ? store_.remove(name) : locked;
+  });
+}
+
+void Repository::withdraw(const std::string& name) {
+  static_cast<void>(with_retries(environment_, [&] { return store_.remove(name); }));
+}
+
+Status Repository::for_each(const std::string& folder,
+                            const std::function<void(const StoredObject&)>& visit) {
+  std::string next;
+  do {
+    if (environment_.interrupted()) return interruption();
+    if (const Status locked = lock_.keep(); !locked) return locked;
+    const Result<ObjectListing> page =
+        with_retries(environment_, [&] { return store_.list(folder, next); });
+    if (!page) return page.error();
+    std::ranges::for_each(page->objects, visit);
+    next = page->next;
+  } while (!next.empty());
+  return {};
+}
+
+Result<std::vector<std::string>> Repository::backup_ids() {
+  std::vector<std::string> ids;
+  const Status listed = for_each(std::string(manifest_folder), [&ids](const StoredObject& object) {
+    std::string id = object.name.substr(manifest_folder.size());
+    if (sequence_of(id)) ids.push_back(std::move(id));
+  });
+  if (!listed) return listed.error();
+  std::ranges::sort(ids, {}, [](const std::string& id) {
+    return std::pair(sequence_of(id), std::string_view(id));
+  });
+  return ids;
+}
+
+Result<ManifestIndex> Repository::read_index(const std::string& name) {
+  const Result<std::string> object = get(name);
+  const Result<Envelope> envelope = envelope_of(object, ObjectKind::manifest);
+  if (!envelope) return about_object(name, envelope.error());
+  Result<ManifestIndex> index = backup::read_index(*envelope);
+  if (!index) return about_object(name, index.error());
+  if (name.starts_with(manifest_folder) && name != manifest_name(index->summary.id))
+    return about_object(name, {ErrorCode::corruption, "it belongs to another backup"});
+  return index;
+}
+
+Result<Manifest> Repository::read_manifest(const std::string& name) {
+  const Result<std::string> object = get(name);
+  const Result<Envelope> envelope = envelope_of(object, ObjectKind::manifest);
+  if (!envelope) return about_object(name, envelope.error());
+  Summary named{name.substr(name.find('/') + 1)};
+  named.key = envelope->key;
+  const Result<const MasterKey*> key = key_of(named);
+  if (!key) return key.error();
+  Result<Manifest> manifest = open_manifest(*envelope, *key);
+  if (!manifest) return about_object(name, manifest.error());
+  if (name.starts_with(manifest_folder) && named.id != manifest->summary.id)
+    return about_object(name, {ErrorCode::corruption, "it belongs to another backup"});
+  return manifest;
+}
+
+Result<std::string> Repository::read_chunk(const Digest& id, const MasterKey* key) {
+  const std::string name = chunk_name(id);
+  const Result<std::string> object = get(name);
+  const Result<Envelope> envelope = envelope_of(object, ObjectKind::chunk);
+  if (!envelope) return about_object(name, envelope.error());
+  Result<std::string> records = open_object(*envelope, key);
+  if (!records) return about_object(name, records.error());
+  if (chunk_id(*records, key) != id)
+    return about_object(name, {ErrorCode::corruption, "its content does not match its name"});
+  return records;
+}
+
+Status Repository::check_chunk(const Digest& id) {
+  const Result<std::string> object = get(chunk_name(id));
+  const Result<Envelope> envelope = envelope_of(object, ObjectKind::chunk);
+  return envelope ? Status() : about_object(chunk_name(id), envelope.error());
+}
+
+Result<Repository::StoredChunk> Repository::store_chunk(std::string_view records) {
+  const Digest id = chunk_id(records, active_key());
+  const Result<std::string> existing = read_chunk(id, active_key());
+  if (existing) return StoredChunk{id, 0};
+  if (!is_damage(existing.error())) return existing.error();
+  if (existing.error().code == ErrorCode::corruption)
+    environment_.notify("warning: " + existing.error().message + "; writing it again");
+  const std::string object =
+      seal_object({ObjectKind::chunk, {}, records}, active_key(), environment_);
+  if (const Status written = put(chunk_name(id), object); !written) return written.error();
+  return StoredChunk{id, object.size()};
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,92 @@
+// The chunks and manifests at a destination.
+#pragma once
+
+#include "backup/destination_lock.hpp"
+#include "backup/format/manifest.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+/// "chunks/1f/1f2e..."
+std::string chunk_name(const Digest& id);
+/// Nothing for a name that chunk_name() does not produce.
+std::optional<Digest> chunk_in_name(std::string_view name);
+std::string manifest_name(const std::string& id);
+
+/// Whether an error of a read is about the object itself, and not about access to it.
+inline bool is_damage(const Error& error) {
+  return error.code == ErrorCode::corruption || error.code == ErrorCode::not_found;
+}
+
+/// Retries transient failures, and checks the lock before every attempt at a change. Errors name
+/// the object. Thread-safe; borrows its parts.
+class Repository {
+ public:
+  /// `keys` is null if the user gave none.
+  Repository(ObjectStore& store, Environment& environment, const Keyring* keys,
+             std::chrono::seconds lock_ttl)
+      : store_(store),
+        environment_(environment),
+        keys_(keys),
+        lock_(store, environment, lock_ttl) {}
+
+  Environment& environment() { return environment_; }
+  DestinationLock& lock() { return lock_; }
+  /// Takes a shared lock, or goes on without one if the destination is read-only. True if locked.
+  Result<bool> lock_for_reading();
+
+  /// The key for new backups; null if they are not encrypted.
+  const MasterKey* active_key() const { return keys_ != nullptr ? keys_->active() : nullptr; }
+  /// The key of a backup. Error invalid_argument if it was not given; also if keys were given and
+  /// the backup is not encrypted, since anyone who can write to the destination could have made it.
+  Result<const MasterKey*> key_of(const Summary& backup) const;
+
+  Result<std::string> get(const std::string& name);
+  Status put(const std::string& name, const std::string& bytes);
+  Status remove(const std::string& name);
+  /// Tries to remove an object that this run wrote, even if the lock has lapsed.
+  void withdraw(const std::string& name);
+  /// Visits the objects below a folder, one page in memory at a time.
+  Status for_each(const std::string& folder, const std::function<void(const StoredObject&)>& visit);
+
+  /// The ids of all manifests, oldest first.
+  Result<std::vector<std::string>> backup_ids();
+  Result<ManifestIndex> read_index(const std::string& name);
+  Result<Manifest> read_manifest(const std::string& name);
+
+  /// The records of a chunk, verified against its id.
+  Result<std::string> read_chunk(const Digest& id, const MasterKey* key);
+  /// Verifies only the checksum, which needs no key.
+  Status check_chunk(const Digest& id);
+
+  struct StoredChunk {
+    Digest id{};
+    std::size_t written = 0;  ///< Bytes. 0: an existing chunk was verified and is reused.
+  };
+  /// Stores records under the active key. A damaged chunk of the same id is replaced.
+  Result<StoredChunk> store_chunk(std::string_view records);
+
+ private:
+  ObjectStore& store_;
+  Environment& environment_;
+  const Keyring* keys_;
+  DestinationLock lock_;
+};
+
+/// Releases the repository's lock at the end of a scope.
+class LockRelease {
+ public:
+  explicit LockRelease(Repository& repository) : repository_(repository) {}
+  ~LockRelease() { repository_.lock().release(); }
+  LockRelease(const LockRelease&) = delete;
+  LockRelease& operator=(const LockRelease&) = delete;
+
+ private:
+  Repository& repository_;
+};
+
+}  // namespace ouro::backup

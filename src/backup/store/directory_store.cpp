@@ -1,0 +1,116 @@
+#include "backup/store/directory_store.hpp"
+
+#include "backup/format/envelope.hpp"
+#include "net/disk/posix_file_system.hpp"
+#include "net/os/system_random.hpp"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+namespace ouro::backup {
+namespace {
+
+namespace fs = std::filesystem;
+
+Error listing_error(const fs::path& path, std::error_code error) {
+  const ErrorCode code = error == std::errc::permission_denied ? ErrorCode::denied : ErrorCode::io;
+  return {code, "cannot list " + path.string() + ": " + error.message()};
+}
+
+/// Creates a directory and its parents, and makes their names durable.
+Status ensure_directory(FileSystem& files, const std::string& path) {
+  if (files.exists(path)) return {};
+  const std::string parent = directory_of(path);
+  Status status = parent != path ? ensure_directory(files, parent) : Status();
+  if (status) status = files.create_directory(path);
+  return status ? files.sync_directory(parent) : status;
+}
+
+Status write_synced(FileSystem& files, const std::string& path, std::string_view bytes) {
+  const Result<std::unique_ptr<WritableFile>> file = files.create(path);
+  if (!file) return file.error();
+  const Status written = (*file)->append(bytes);
+  return written ? (*file)->sync() : written;
+}
+
+/// Adds the files of one directory, and returns the names of its subdirectories in order.
+Result<std::vector<std::string>> list_files(const std::string& root, const std::string& folder,
+                                            std::vector<StoredObject>& objects) {
+  const fs::path path = root + "/" + folder;
+  std::vector<std::string> subdirectories;
+  std::error_code error;
+  fs::directory_iterator entry(path, error);
+  if (error == std::errc::no_such_file_or_directory) return subdirectories;
+  for (; !error && entry != fs::directory_iterator(); entry.increment(error)) {
+    struct stat info {};
+    if (::stat(entry->path().c_str(), &info) != 0) {
+      if (errno == ENOENT) continue;  // removed meanwhile
+      return listing_error(entry->path(), {errno, std::generic_category()});
+    }
+    std::string name = entry->path().filename();
+    const auto modified = info.st_mtim.tv_sec * 1'000'000 + info.st_mtim.tv_nsec / 1000;
+    if (S_ISDIR(info.st_mode))
+      subdirectories.push_back(std::move(name));
+    else
+      objects.push_back({folder + name, static_cast<WallTime>(modified)});
+  }
+  if (error) return listing_error(path, error);
+  std::ranges::sort(subdirectories);
+  return subdirectories;
+}
+
+}  // namespace
+
+Result<std::string> DirectoryStore::get(const std::string& name) {
+  const Result<std::unique_ptr<RandomFile>> file = net::PosixFileSystem().open(root_ + "/" + name);
+  if (!file) return file.error();
+  if ((*file)->size() > object_size_max) return Error{ErrorCode::corruption, "it is too large"};
+  std::string bytes((*file)->size(), '\0');
+  if (const Status read = (*file)->read(0, bytes, ReadMode::blocking); !read) return read.error();
+  return bytes;
+}
+
+Status DirectoryStore::put(const std::string& name, const std::string& bytes) {
+  net::PosixFileSystem files;
+  const std::string path = root_ + "/" + name;
+  // Two runs can write the same object at once.
+  const std::string partial =
+      fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());
+  Status status = ensure_directory(files, directory_of(path));
+  if (status) status = write_synced(files, partial, bytes);
+  if (status) status = files.rename(partial, path);
+  if (status) return files.sync_directory(directory_of(path));
+  static_cast<void>(files.remove(partial));  // prune deletes it otherwise
+  return status;
+}
+
+Status DirectoryStore::remove(const std::string& name) {
+  net::PosixFileSystem files;
+  const std::string path = root_ + "/" + name;
+  const Status removed = files.remove(path);
+  if (!removed) return removed.error().code == ErrorCode::not_found ? Status() : removed;
+  // After a power loss, a manifest must not return without its chunks.
+  return files.sync_directory(directory_of(path));
+}
+
+// The first page has the folder's own files, and each further page one subdirectory.
+Result<ObjectListing> DirectoryStore::list(const std::string& folder, const std::string& next) {
+  ObjectListing listing;
+  const Result<std::vector<std::string>> children = list_files(root_, folder, listing.objects);
+  if (!children) return children.error();
+  if (!next.empty()) {
+    listing.objects.clear();
+    const auto listed = list_files(root_, folder + next + "/", listing.objects);
+    if (!listed) return listed.error();
+  }
+  const auto following = std::ranges::upper_bound(*children, next);
+  if (following != children->end()) listing.next = *following;
+  return listing;
+}
+
+}  // namespace ouro::backup

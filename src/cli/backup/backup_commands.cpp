@@ -1,0 +1,240 @@
+#include "cli/backup/backup_commands.hpp"
+
+#include "backup/http_cluster.hpp"
+#include "cli/backup/backup_report.hpp"
+#include "cli/backup/destination.hpp"
+#include "cli/backup/process_environment.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/master_keys.hpp"
+#include "cli/process.hpp"
+#include "cli/report.hpp"
+#include "kv/model/placed.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <optional>
+
+namespace ouro::cli {
+namespace {
+
+struct BackupArguments {
+  Reach reach;
+  DestinationArguments destination;
+  std::string key_file;
+  unsigned workers = 4;
+  unsigned lock_ttl_seconds = 60;
+  bool yes = false;
+  backup::CreateOptions create;
+  backup::RestoreOptions restore;
+  backup::PruneOptions prune;
+};
+
+Result<std::shared_ptr<const Keyring>> load_backup_keys(const std::string& file) {
+  if (file.empty()) return std::shared_ptr<const Keyring>();
+  disable_core_dumps();
+  auto keys = load_master_keys({file});
+  if (!keys) return Error{ErrorCode::invalid_argument, keys.error().message};
+  return keys;
+}
+
+/// Opens the destination, runs `operation(repository, environment)` and prints its result.
+template <class Operation>
+int run_on_destination(const BackupArguments& arguments, const Operation& operation) {
+  const auto keys = load_backup_keys(arguments.key_file);
+  if (!keys) return print_backup_error(keys.error());
+  const auto store = open_destination(arguments.destination);
+  if (!store) return print_backup_error(store.error());
+  ProcessEnvironment process;
+  backup::Repository repository(**store, process, keys->get(),
+                                std::chrono::seconds(arguments.lock_ttl_seconds));
+  std::optional<decltype(operation(repository, process))> result;
+  process.run(repository.lock(), [&] { result.emplace(operation(repository, process)); });
+  return *result ? print_report(**result, arguments.reach.json)
+                 : print_backup_error(result->error());
+}
+
+Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
+  const Result<Connection> connection = connect(reach.nodes, reach.connection);
+  if (!connection) return connection.error();
+  auto cluster = backup::make_http_cluster(connection->nodes, connection->credentials);
+  // A wrong address or token fails at once, without the retries of a running operation.
+  if (const auto info = cluster->info(); !info && info.error().code != ErrorCode::busy)
+    return info.error();
+  return cluster;
+}
+
+int tell_cluster_error(const Error& error) {
+  if (error.code != ErrorCode::denied) return tell_failure(error, false);
+  say_error(error.message,
+            "pass the token of a user with the verb backup: --token-file or OURO_TOKEN");
+  return denied;
+}
+
+int run_backup_create(BackupArguments& arguments) {
+  const auto cluster = backup_cluster(arguments.reach);
+  if (!cluster) return tell_cluster_error(cluster.error());
+  arguments.create.workers = arguments.workers;
+  return run_on_destination(
+      arguments,
+      [&](backup::Repository& repository, ProcessEnvironment&) -> Result<backup::CreateReport> {
+        if (!arguments.key_file.empty() && repository.active_key() == nullptr)
+          return Error{ErrorCode::invalid_argument, "the key file has no key for encrypting"};
+        return backup::create_backup(**cluster, repository, arguments.create);
+      });
+}
+
+int run_backup_restore(BackupArguments& arguments) {
+  backup::RestoreOptions& options = arguments.restore;
+  if (const auto wrong = kv::check_name({options.rename, "key"}); wrong && !options.rename.empty())
+    return print_backup_error({ErrorCode::invalid_argument, "--as: " + wrong->detail});
+  const auto cluster = backup_cluster(arguments.reach);
+  if (!cluster) return tell_cluster_error(cluster.error());
+  options.workers = arguments.workers;
+  return run_on_destination(
+      arguments, [&](backup::Repository& repository, ProcessEnvironment& process) {
+        options.may_replace = [&](const std::vector<std::string>& buckets) {
+          return arguments.yes ||
+                 (is_terminal(STDIN_FILENO) &&
+                  process.confirm(fmt::format("Delete all keys of {} and restore the backup's?",
+                                              fmt::join(buckets, ", "))));
+        };
+        return backup::restore_backup(**cluster, repository, options);
+      });
+}
+
+/// A subcommand with the options that all share.
+CLI::App& add_backup_command(CLI::App& group, BackupArguments& arguments, const std::string& word,
+                             const std::pair<const char*, const char*>& help_and_examples) {
+  CLI::App& command = add_command(group, word, help_and_examples.first, help_and_examples.second);
+  DestinationArguments& where = arguments.destination;
+  command.add_option("DEST", where.destination, "A directory, or s3://BUCKET/PREFIX")->required();
+  const auto add = [&command](const char* name, std::string& value, const char* type,
+                              const char* help) {
+    command.add_option(name, value, help)->type_name(type);
+  };
+  add("--key-file", arguments.key_file, "FILE",
+      word == "list" || word == "prune"
+          ? "Accepted, but this command needs no key"
+          : "The backup's encryption key, from ouro encryption keygen");
+  add("--s3-endpoint", where.s3_endpoint, "URL",
+      "S3 server other than Amazon's (also AWS_ENDPOINT_URL)");
+  add("--s3-region", where.s3_region, "NAME", "S3 region; us-east-1 by default (also AWS_REGION)");
+  add("--s3-ca-file", where.s3_ca_file, "FILE", "CAs of the S3 server (also AWS_CA_BUNDLE)");
+  add("--s3-credentials-file", where.s3_credentials_file, "FILE",
+      "AWS credentials file, in place of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  command.add_flag("--json", arguments.reach.json, "Print the result as JSON");
+  if (word == "list") return command;
+  command.add_option("--parallel", arguments.workers, "Number of parallel transfers")
+      ->check(CLI::Range(1, 64))
+      ->capture_default_str();
+  command
+      .add_option("--lock-ttl", arguments.lock_ttl_seconds,
+                  "Seconds after which this run's lock expires if the run is killed or paused")
+      ->check(CLI::Range(2, 86'400))
+      ->capture_default_str();
+  return command;
+}
+
+void add_backup_create(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command =
+      add_backup_command(group, *arguments, "create",
+                         {"Back up all buckets, users and roles of a running cluster",
+                          "  ouro backup create /mnt/backups\n  ouro backup create "
+                          "s3://backups/prod --key-file backup.key"});
+  command.add_flag(
+      "--resume", arguments->create.resume,
+      "Skip the ranges that an interrupted backup finished; the backup dates from that run");
+  command.add_flag("--allow-unencrypted", arguments->create.allow_unencrypted,
+                   "Write an unencrypted backup of a cluster that encrypts at rest");
+  add_node(command, arguments->reach);
+  on_chosen(command, chosen, [arguments] { return run_backup_create(*arguments); });
+}
+
+void add_backup_restore(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command = add_backup_command(group, *arguments, "restore",
+                                         {"Restore a backup into a running cluster",
+                                          "  ouro backup restore /mnt/backups\n  ouro backup "
+                                          "restore /mnt/backups --bucket carts --as carts-old"});
+  backup::RestoreOptions& options = arguments->restore;
+  command
+      .add_option("--backup", options.backup, "Id or number of the backup; the latest by default")
+      ->type_name("ID");
+  command.add_option("--bucket", options.buckets, "Restore only this bucket; may be repeated")
+      ->type_name("BUCKET")
+      ->allow_extra_args(false);
+  command.add_option("--as", options.rename, "Restore the bucket under this name")
+      ->type_name("NAME");
+  command.add_flag("--users", options.access,
+                   "Also restore users and roles; tokens are never restored");
+  command.add_flag("--yes", arguments->yes, "Replace the keys of buckets that are not empty");
+  add_node(command, arguments->reach);
+  on_chosen(command, chosen, [arguments] { return run_backup_restore(*arguments); });
+}
+
+void add_backup_list(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command =
+      add_backup_command(group, *arguments, "list",
+                         {"List the backups at a destination", "  ouro backup list /mnt/backups"});
+  on_chosen(command, chosen, [arguments] {
+    return run_on_destination(*arguments, [](backup::Repository& repository, ProcessEnvironment&) {
+      return backup::list_backups(repository);
+    });
+  });
+}
+
+void add_backup_verify(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command =
+      add_backup_command(group, *arguments, "verify",
+                         {"Read backups completely and name damaged or missing chunks",
+                          "  ouro backup verify /mnt/backups"});
+  command
+      .add_option("--backup", arguments->restore.backup,
+                  "Id or number of the backup; all by default")
+      ->type_name("ID");
+  on_chosen(command, chosen, [arguments] {
+    return run_on_destination(*arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
+      return backup::verify_backups(repository, arguments->restore.backup, arguments->workers);
+    });
+  });
+}
+
+void add_backup_prune(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command = add_backup_command(group, *arguments, "prune",
+                                         {"Delete old backups and the chunks that only they use",
+                                          "  ouro backup prune /mnt/backups --keep 7"});
+  command
+      .add_option("--keep", arguments->prune.keep,
+                  "Number of complete backups to keep of each cluster")
+      ->check(CLI::Range(1, 1'000'000))
+      ->required();
+  command.add_flag("--dry-run", arguments->prune.dry_run, "Show what would be deleted");
+  on_chosen(command, chosen, [arguments] {
+    arguments->prune.workers = arguments->workers;
+    return run_on_destination(*arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
+      return backup::prune_backups(repository, arguments->prune);
+    });
+  });
+}
+
+}  // namespace
+
+void add_backup(CLI::App& app, Chosen& chosen) {
+  CLI::App& group = add_command(
+      app, "backup", "Back up and restore the cluster's data",
+      "  ouro backup create /mnt/backups            take a backup of the running cluster\n"
+      "  ouro backup restore /mnt/backups           restore the latest one\n"
+      "  ouro backup prune /mnt/backups --keep 7    delete all but the newest seven");
+  group.require_subcommand(1);
+  for (const auto add : {add_backup_create, add_backup_list, add_backup_verify, add_backup_restore,
+                         add_backup_prune})
+    add(group, chosen);
+}
+
+}  // namespace ouro::cli

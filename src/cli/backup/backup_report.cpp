@@ -1,0 +1,176 @@
+#include "cli/backup/backup_report.hpp"
+
+#include "cli/commands/command_set.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
+#include "runtime/time_text.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+std::string with_noun(std::uint64_t count, const char* noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+Json summary_json(const backup::Summary& summary) {
+  if (summary.started == 0) return Json{{"id", summary.id}};  // its manifest is unreadable
+  return Json{{"id", summary.id},
+              {"cluster", fmt::format("{:016x}", summary.cluster)},
+              {"started", rfc3339(summary.started)},
+              {"finished", rfc3339(summary.finished)},
+              {"buckets", summary.buckets},
+              {"keys", summary.keys},
+              {"bytes", summary.bytes},
+              {"encrypted", summary.key != no_master_key},
+              {"missed_nodes", summary.missed}};
+}
+
+void print_backup_json(const Json& document) {
+  fmt::print("{}\n", document.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
+
+void warn_of_missed_nodes(const backup::Summary& summary) {
+  if (summary.missed.empty()) return;
+  say(
+      fmt::format("warning: {} did not respond during backup {}. An unreachable node may hold "
+                  "hints, or writes that no other node has; the backup does not contain those",
+                  fmt::join(summary.missed, ", "), summary.id));
+}
+
+std::string state_of(const backup::CatalogEntry& entry) {
+  if (!entry.damage.empty()) return "unreadable manifest";
+  if (entry.missing_chunks > 0) return with_noun(entry.missing_chunks, "chunk") + " missing";
+  if (entry.summary.missed.empty()) return "complete";
+  return fmt::format("complete, taken without {}", fmt::join(entry.summary.missed, ", "));
+}
+
+}  // namespace
+
+int print_report(const backup::CreateReport& report, bool json) {
+  const backup::Summary& summary = report.summary;
+  warn_of_missed_nodes(summary);
+  Json document = summary_json(summary);
+  document.update(Json{{"chunks_written", report.chunks_written},
+                       {"chunks_reused", report.chunks_reused},
+                       {"bytes_written", report.bytes_written},
+                       {"resumed", report.resumed}});
+  if (json)
+    print_backup_json(document);
+  else
+    fmt::print("backup {}: {} in {}, {}; wrote {} ({}), reused {}\n", summary.id,
+               with_noun(summary.keys, "key"), with_noun(summary.buckets, "bucket"),
+               size_text(summary.bytes), with_noun(report.chunks_written, "chunk"),
+               size_text(report.bytes_written), report.chunks_reused);
+  return done;
+}
+
+int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
+  Json backups = Json::array();
+  std::vector<std::vector<std::string>> rows{
+      {"ID", "CLUSTER", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
+  for (const backup::CatalogEntry& entry : catalog) {
+    const backup::Summary& summary = entry.summary;
+    Json& item = backups.emplace_back(summary_json(summary));
+    item.update(Json{{"complete", entry.complete()}, {"missing_chunks", entry.missing_chunks}});
+    if (!entry.damage.empty()) item["problem"] = entry.damage;
+    rows.push_back({summary.id, fmt::format("{:016x}", summary.cluster),
+                    std::to_string(summary.buckets), std::to_string(summary.keys),
+                    size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
+    if (!entry.damage.empty()) std::fill(rows.back().begin() + 1, rows.back().end() - 1, "?");
+  }
+  if (json)
+    print_backup_json(Json{{"backups", std::move(backups)}});
+  else if (catalog.empty())
+    say("there is no backup at the destination");
+  else
+    fmt::print("{}", aligned(rows));
+  return done;
+}
+
+int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) {
+  Json items = Json::array();
+  std::size_t bad = 0;
+  for (const auto& [summary, problems] : backups) {
+    bad += problems.empty() ? 0 : 1;
+    items.emplace_back(summary_json(summary))
+        .update(Json{{"ok", problems.empty()}, {"problems", problems}});
+    if (json) continue;
+    fmt::print("backup {}: {}\n", summary.id,
+               problems.empty() ? "ok, " + with_noun(summary.keys, "key")
+                                : with_noun(problems.size(), "problem"));
+    for (const std::string& problem : problems) fmt::print("  {}\n", escaped(problem));
+  }
+  if (json) print_backup_json(Json{{"backups", std::move(items)}});
+  if (bad == 0) return done;
+  std::fflush(stdout);
+  say_error(with_noun(bad, "backup") + " failed verification",
+            "a new backup rewrites the damaged chunks whose keys have not changed");
+  return failed;
+}
+
+int print_report(const backup::RestoreReport& report, bool json) {
+  warn_of_missed_nodes(report.backup);
+  if (json)
+    print_backup_json(Json{{"backup", summary_json(report.backup)},
+                           {"buckets", report.buckets},
+                           {"keys", report.keys},
+                           {"expired", report.expired},
+                           {"resumed", report.resumed},
+                           {"problems", report.problems}});
+  else
+    fmt::print("restored {} into {} from backup {}{}\n", with_noun(report.keys, "key"),
+               with_noun(report.buckets.size(), "bucket"), report.backup.id,
+               report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired));
+  if (report.problems.empty()) return done;
+  std::fflush(stdout);
+  for (const std::string& problem : report.problems) say(problem);
+  say_error(
+      "the restore is incomplete: " + with_noun(report.problems.size(), "chunk") +
+          " could not be read",
+      "repair the destination and repeat the command, or restore another backup with --backup");
+  return failed;
+}
+
+int print_report(const backup::PruneReport& report, bool json) {
+  if (json) {
+    print_backup_json(Json{{"deleted", report.deleted},
+                           {"kept", report.kept},
+                           {"chunks_deleted", report.chunks_deleted},
+                           {"dry_run", report.dry_run}});
+    return done;
+  }
+  const char* const verb = report.dry_run ? "would delete" : "deleted";
+  for (const std::string& id : report.deleted) fmt::print("{} backup {}\n", verb, id);
+  fmt::print("{} {} and {}; {} kept\n", verb, with_noun(report.deleted.size(), "backup"),
+             with_noun(report.chunks_deleted, "chunk"), with_noun(report.kept.size(), "backup"));
+  return done;
+}
+
+int print_backup_error(const Error& error) {
+  const bool transient = backup::is_transient(error);
+  const bool stopped = error.code == ErrorCode::closed;
+  say_error(error.message,
+            transient || stopped ? "repeat the command to continue; finished work is reused" : "");
+  switch (error.code) {
+    case ErrorCode::invalid_argument:
+      return wrong_usage;
+    case ErrorCode::not_found:
+      return not_found;
+    case ErrorCode::exists:
+    case ErrorCode::stale_epoch:
+      return conflict;
+    case ErrorCode::denied:
+    case ErrorCode::untrusted:
+      return denied;
+    default:
+      return transient ? unavailable : failed;
+  }
+}
+
+}  // namespace ouro::cli

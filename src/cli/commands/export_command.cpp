@@ -1,0 +1,154 @@
+// `ouro export`: writes the keys of a bucket as JSON Lines.
+#include "cli/commands/interchange_commands.hpp"
+#include "cli/commands/scans.hpp"
+#include "cli/commands/used_buckets.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/interchange/batch_client.hpp"
+#include "cli/interchange/export_line.hpp"
+#include "cli/interchange/files.hpp"
+#include "cli/progress.hpp"
+#include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+struct ExportArguments : ScanArguments {
+  std::string file = "-";
+};
+
+/// Writes the line of each listed key. An ordinary listing has neither siblings nor metadata, so
+/// its keys are read again in batches.
+class BucketExporter {
+ public:
+  BucketExporter(const ExportArguments& arguments, client::Client& client, OutputFile& file)
+      : arguments_(arguments),
+        file_(file),
+        batches_(client, arguments.reach),
+        progress_("exporting keys of " + arguments.bucket, 0) {}
+
+  /// Both return false after reporting a failure.
+  bool add(const Json& item) {
+    if (arguments_.snapshot) return write(item, item);
+    items_.push_back(item);
+    listed_bytes_ += item.value("size", std::size_t{0});
+    return (items_.size() < client_batch_operations && listed_bytes_ < client_batch_bytes) ||
+           flush();
+  }
+
+  bool flush() {
+    const std::vector<Json> items = std::exchange(items_, {});
+    listed_bytes_ = 0;
+    std::vector<std::string> operations;
+    operations.reserve(items.size());
+    for (const Json& item : items) operations.push_back(read_operation(item));
+    const std::optional<std::vector<Json>> results = batches_.run(operations, false);
+    if (!results) return fail(batches_.exit_code());
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      const client::Answer answer = answer_of_result((*results)[i]);
+      if (answer.status == 404) continue;  // deleted since it was listed
+      if (answer.status != 200 && answer.status != 300) {
+        say_error(escaped(fmt::format("cannot read key {}: {} ({} {})",
+                                      quoted_excerpt(listed_key(items[i])), answer.detail,
+                                      answer.status, answer.code)),
+                  "the export is incomplete; run it again");
+        return fail(answer.status == 403 ? denied : unavailable);
+      }
+      if (!write(items[i], (*results)[i])) return false;
+    }
+    return true;
+  }
+
+  int exit_code() const { return exit_code_; }
+  std::uint64_t written() const { return written_; }
+
+ private:
+  std::string read_operation(const Json& item) const {
+    Json operation{{"op", "get"}, {"bucket", arguments_.bucket}};
+    for (const char* const name : {"key", "key_base64"})
+      if (item.contains(name)) operation[name] = item.at(name);
+    if (arguments_.partial) operation["r"] = 1;
+    return operation.dump();
+  }
+
+  bool write(const Json& item, const Json& result) {
+    if (const Status added = file_.write(export_line(arguments_.bucket, item, result) + '\n');
+        !added) {
+      say_error(added.error().message, "");
+      return fail(failed);
+    }
+    progress_.set(++written_);
+    return true;
+  }
+
+  bool fail(int code) {
+    exit_code_ = code;
+    return false;
+  }
+
+  const ExportArguments& arguments_;
+  OutputFile& file_;
+  BatchClient batches_;
+  Progress progress_;
+  std::vector<Json> items_;
+  std::size_t listed_bytes_ = 0;
+  std::uint64_t written_ = 0;
+  int exit_code_ = done;
+};
+
+void warn_if_bucket_is_unknown(client::Client& client, const ExportArguments& arguments) {
+  const std::optional<Json> properties =
+      bucket_properties(client, arguments.reach, arguments.bucket);
+  if (properties && properties->value("configured", false)) return;
+  const UsedBucketNames used = fetch_used_buckets(client, arguments.reach);
+  if (used.names.contains(arguments.bucket)) return;
+  say(fmt::format("warning: bucket \"{}\" {}; check the name with: ouro bucket list",
+                  arguments.bucket,
+                  used.failure || used.partial ? "has no matching keys and may be unknown"
+                                               : "is unknown: it has no keys and no properties"));
+}
+
+int run_export(const ExportArguments& arguments) {
+  Result<client::Client> client = client_for(arguments.reach);
+  if (!client) return tell_failure(client.error(), false);
+  const Result<std::unique_ptr<OutputFile>> file = OutputFile::open(arguments.file);
+  if (!file) return tell_failure(file.error(), false);
+  std::uint64_t written = 0;
+  {
+    BucketExporter exporter(arguments, *client, **file);
+    const int listed = for_each_key(arguments, arguments.snapshot,
+                                    [&exporter](const Json& item) { return exporter.add(item); });
+    if (listed == done) exporter.flush();
+    if (exporter.exit_code() != done) return exporter.exit_code();
+    if (listed != done) return listed;
+    written = exporter.written();
+  }
+  if (const Status kept = (*file)->commit(); !kept) return tell_failure(kept.error(), false);
+  if (written == 0) warn_if_bucket_is_unknown(*client, arguments);
+  say(fmt::format("exported {} key{}", written, written == 1 ? "" : "s"));
+  return done;
+}
+
+}  // namespace
+
+void add_export(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<ExportArguments>();
+  CLI::App& command = add_command(app, "export", "Export a bucket as newline-delimited JSON",
+                                  "  ouro export cities --file cities.ndjson\n"
+                                  "  ouro export accounts --snapshot --file accounts.ndjson");
+  add_range(command, *arguments);
+  command
+      .add_option("--file", arguments->file,
+                  "Output file, replaced only if the export succeeds; - for standard output")
+      ->capture_default_str();
+  command.add_flag("--snapshot", arguments->snapshot, "Export a strong bucket as of one instant")
+      ->excludes("--partial");
+  add_nodes(command, arguments->reach);
+  on_chosen(command, chosen, [arguments] { return run_export(*arguments); });
+}
+
+}  // namespace ouro::cli

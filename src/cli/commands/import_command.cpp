@@ -1,0 +1,112 @@
+// `ouro import`: stores the keys of a file.
+#include "cli/commands/interchange_commands.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/interchange/files.hpp"
+#include "cli/interchange/importer.hpp"
+#include "cli/interchange/record_input.hpp"
+#include "cli/interchange/timestamp.hpp"
+#include "cli/progress.hpp"
+#include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
+
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+struct ImportArguments {
+  Reach reach;
+  ImportOptions options;
+  std::string file, format, delimiter, utc_offset;
+  bool dry_run = false;
+};
+
+Result<ImportOptions> import_options(const ImportArguments& arguments) {
+  const auto misuse = [](const char* text) { return Error{ErrorCode::invalid_argument, text}; };
+  ImportOptions options = arguments.options;
+  options.warn = [](const std::string& message) { say("warning: " + escaped(message)); };
+  if (arguments.format == "json" || arguments.format == "jsonl")
+    options.format = ImportFormat::json;
+  if (arguments.format == "csv" || arguments.format == "tsv") options.format = ImportFormat::csv;
+  if (arguments.format == "consul") options.format = ImportFormat::consul;
+  if (arguments.format == "etcd") options.format = ImportFormat::etcd;
+  if ((options.format == ImportFormat::consul || options.format == ImportFormat::etcd) &&
+      !(options.key_field.empty() && options.value_field.empty()))
+    return misuse("--key-field and --value-field do not apply to Consul and etcd exports");
+  const std::string& delimiter = arguments.delimiter;
+  if (delimiter == "tab" || delimiter == "\\t" || (delimiter.empty() && arguments.format == "tsv"))
+    options.delimiter = '\t';
+  else if (delimiter.size() == 1 && delimiter.find_first_of("\"\r\n") == std::string::npos)
+    options.delimiter = delimiter.front();
+  else if (!delimiter.empty())
+    return misuse("--delimiter must be \"tab\" or one ASCII character other than a quote");
+  options.utc_offset_minutes = parse_utc_offset(arguments.utc_offset);
+  if (!arguments.utc_offset.empty() && !options.utc_offset_minutes)
+    return misuse("--utc-offset must be UTC or an offset such as +01:00");
+  return options;
+}
+
+/// Returns the error that ended the input, if one did.
+std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
+  Progress progress("importing keys", 0);
+  for (bool first = true;; first = false) {
+    Result<std::optional<ImportRecord>> record = reader.next();
+    if (first && record && !*record) say("warning: the file has no records");
+    if (!record || !*record) {
+      importer.flush();
+      return record ? std::nullopt : std::optional(record.error());
+    }
+    if (!importer.add(**std::move(record))) return std::nullopt;
+    progress.set(importer.stored());
+  }
+}
+
+int run_import(const ImportArguments& arguments) {
+  const Result<ImportOptions> options = import_options(arguments);
+  if (!options) return tell_failure(options.error(), false);
+  Result<client::Client> client = client_for(arguments.reach);
+  if (!client) return tell_failure(client.error(), false);
+  Result<ByteSource> source = open_input_file(arguments.file);
+  const Result<std::unique_ptr<RecordReader>> reader =
+      source ? open_records(*std::move(source), *options) : source.error();
+  if (!reader) {
+    say_error(escaped(reader.error().message), "");
+    return failed;
+  }
+  Importer importer(*client, arguments.reach, arguments.dry_run);
+  const std::optional<Error> error = import_records(**reader, importer);
+  say(importer.summary());
+  if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");
+  return error && importer.exit_code() == done ? failed : importer.exit_code();
+}
+
+}  // namespace
+
+void add_import(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<ImportArguments>();
+  ImportOptions& options = arguments->options;
+  CLI::App& command =
+      add_command(app, "import", "Import keys from an export, JSON, CSV, Consul or etcd",
+                  "  ouro import cities.ndjson\n  ouro import cities.csv --bucket towns\n"
+                  "  ouro import users.jsonl.gz --bucket users --key-field id");
+  command.add_option("FILE", arguments->file, "Input file, plain or gzipped; - for standard input")
+      ->required();
+  command.add_option("--bucket", options.bucket,
+                     "Import into this bucket instead of the one named in each record");
+  command.add_option("--format", arguments->format, "Input format; by default it is detected")
+      ->check(CLI::IsMember({"json", "jsonl", "csv", "tsv", "consul", "etcd"}));
+  command.add_option("--key-field", options.key_field,
+                     "Field or column with the key; the whole record becomes the value, as JSON");
+  command.add_option("--value-field", options.value_field, "Field or column with the value");
+  command.add_option("--delimiter", arguments->delimiter,
+                     "Column delimiter: a character or tab; by default it is detected");
+  command.add_option("--encoding", options.encoding,
+                     "Encoding of a file that is not Unicode, such as windows-1252");
+  command.add_option("--utc-offset", arguments->utc_offset,
+                     "Offset of expiry times that have none: UTC, or such as +01:00");
+  command.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
+  add_nodes(command, arguments->reach);
+  on_chosen(command, chosen, [arguments] { return run_import(*arguments); });
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,231 @@
+#include "cli/commands/strong_commands.hpp"
+
+#include "api/strong/request_json.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/lock/locked_run.hpp"
+#include "cli/process.hpp"
+#include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
+#include "runtime/url.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+
+namespace ouro::cli {
+namespace {
+
+struct StrongArguments {
+  Reach reach;
+  std::string bucket, key, lease, idempotency_key;
+  std::string number;  // as typed: the node validates it
+  std::uint64_t ttl_seconds = 0;
+  bool accept_data_loss = false;
+};
+
+/// "/v1/AREA/BUCKET" + `rest`, with the timeout as the first parameter.
+std::string strong_path(const StrongArguments& arguments, const char* area,
+                        const std::string& rest = "") {
+  return fmt::format("/v1/{}/{}{}?timeout={}", area, percent_encode(arguments.bucket, false), rest,
+                     std::min(arguments.reach.timeout_ms, 60'000U));
+}
+
+Request with_idempotency_key(Request request, const StrongArguments& arguments) {
+  if (!arguments.idempotency_key.empty())
+    request.fields.emplace_back("Idempotency-Key", arguments.idempotency_key);
+  return request;
+}
+
+int send_add(const StrongArguments& arguments) {
+  const std::string target =
+      strong_path(arguments, "kv", "/" + percent_encode(arguments.key, true)) +
+      "&add=" + percent_encode(arguments.number, false);
+  return ask_and_print(arguments.reach, with_idempotency_key({"POST", target}, arguments),
+                       [](const Json& sum) { return sum.dump() + "\n"; });
+}
+
+int send_txn(const StrongArguments& arguments) {
+  Result<std::string> body = read_standard_input(api::txn_body_max);
+  if (!body) return tell_failure(body.error(), false);
+  const Request request{"POST",
+                        strong_path(arguments, "txn"),
+                        *std::move(body),
+                        {{"Content-Type", "application/json"}}};
+  Reach reach = arguments.reach;
+  reach.json = false;  // the output is JSON anyway, and the exit code depends on it
+  bool succeeded = true;
+  const int code =
+      ask_and_print(reach, with_idempotency_key(request, arguments), [&](const Json& result) {
+        succeeded = result.at("succeeded").get<bool>();
+        return result.dump(-1, ' ', true) + "\n";
+      });
+  return code == done && !succeeded ? conflict : code;
+}
+
+std::string lease_text(const Json& lease) {
+  std::vector<std::vector<std::string>> rows{{"LEASE", "TTL", "REMAINING", "LOCKS"}};
+  rows.push_back(
+      {lease.at("lease"), lease.at("ttl").dump() + " s",
+       duration_text(lease.at("remaining_ms").get<double>() / 1000),
+       fmt::format("{}", fmt::join(lease.at("locks").get<std::vector<std::string>>(), ","))});
+  return aligned(rows);
+}
+
+std::string shards_text(const Json& document) {
+  const auto cell = [](const Json& value) {
+    return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
+  };
+  const auto names = [&cell](const Json& list) {
+    std::string text;
+    for (const Json& name : list) text.append(text.empty() ? "" : ",").append(cell(name));
+    return text.empty() ? "-" : text;
+  };
+  std::vector<std::vector<std::string>> rows{
+      {"SHARD", "STATE", "LEADER", "TERM", "VOTERS", "LEARNERS", "SIZE", "PREPARED"}};
+  for (const Json& shard : document.at("shards")) {
+    const Json& bytes = shard.at("bytes");
+    rows.push_back({cell(shard.at("shard")), cell(shard.at("state")), cell(shard.at("leader")),
+                    cell(shard.at("term")), names(shard.at("voters")), names(shard.at("learners")),
+                    bytes.is_null() ? "-" : size_text(bytes.get<std::uint64_t>()),
+                    cell(shard.at("prepared"))});
+  }
+  return aligned(rows);
+}
+
+int send_recover(const StrongArguments& arguments) {
+  if (!arguments.accept_data_loss) {
+    say_error("a forced recovery can lose acknowledged writes; nothing was changed",
+              "pass --accept-data-loss to confirm");
+    return wrong_usage;
+  }
+  const Request request =
+      Request::post(strong_path(arguments, "shards", "/recover"), {{"accept_data_loss", true}});
+  return ask_and_print(arguments.reach, request, [](const Json& result) {
+    return fmt::format("recovered shards: {}\n",
+                       fmt::join(result.at("recovered").get<std::vector<unsigned>>(), ", "));
+  });
+}
+
+CLI::App& add_bucket_command(CLI::App& parent, const char* word, const char* help,
+                             const std::string& examples, StrongArguments& arguments) {
+  CLI::App& command = add_command(parent, word, help, examples);
+  command.add_option("BUCKET", arguments.bucket, "A strong bucket")->required();
+  add_reach(command, arguments.reach);
+  return command;
+}
+
+void add_lease_commands(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<StrongArguments>();
+  CLI::App& group = add_command(app, "lease", "Grant, renew, show and revoke leases",
+                                "  ouro lease grant jobs 30\n"
+                                "  ouro put jobs workers/a up --lease 0000100000000001");
+  group.require_subcommand(1);
+  CLI::App& grant = add_bucket_command(group, "grant", "Grant a lease and print its ID",
+                                       "  ouro lease grant jobs 30", *arguments);
+  grant.add_option("TTL", arguments->ttl_seconds, "Seconds, from 1 to 86400")->required();
+  on_chosen(grant, chosen, [arguments] {
+    const Request request =
+        Request::post(strong_path(*arguments, "leases"), {{"ttl", arguments->ttl_seconds}});
+    return ask_and_print(arguments->reach, request, [](const Json& lease) {
+      return escaped(lease.at("lease").get<std::string>()) + "\n";
+    });
+  });
+  const auto add = [&](const char* word, const char* help, const char* method, Render render) {
+    CLI::App& command = add_bucket_command(
+        group, word, help, "  ouro lease " + std::string(word) + " jobs 0000100000000001",
+        *arguments);
+    command.add_option("ID", arguments->lease, "As printed by ouro lease grant")->required();
+    on_chosen(command, chosen, [arguments, method, render = std::move(render)] {
+      const std::string id = "/" + percent_encode(arguments->lease, false);
+      return ask_and_print(arguments->reach, {method, strong_path(*arguments, "leases", id)},
+                           render);
+    });
+  };
+  const Render silent = [](const Json&) { return std::string(); };
+  add("renew", "Restart a lease's TTL", "PUT", silent);
+  add("show", "Show a lease's remaining time and its locks", "GET", lease_text);
+  add("revoke", "End a lease, release its locks and delete its keys", "DELETE", silent);
+}
+
+void add_lock_command(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<LockArguments>();
+  CLI::App& command = add_command(
+      app, "lock", "Run a command while holding a lock",
+      "  ouro lock jobs nightly -- ./report.sh             wait for the lock\n"
+      "  ouro lock jobs nightly --wait 0 -- ./report.sh    exit with 4 if it is held\n"
+      "The command gets OURO_FENCE for ouro put --fence. It is ended if the lease is lost.");
+  command.add_option("BUCKET", arguments->bucket, "A strong bucket")->required();
+  command.add_option("NAME", arguments->name, "Letters, digits, '.', '_' and '-'")->required();
+  // The arguments are taken as they are: in a list, CLI11 would split those in brackets.
+  command.add_option("PROGRAM")->description("The command and its arguments, after --")->required();
+  command.prefix_command();
+  command.add_option("--ttl", arguments->ttl_seconds, "TTL of the lease in seconds")
+      ->check(CLI::Range(1, 86'400))
+      ->capture_default_str();
+  command.add_option("--wait", arguments->wait_seconds,
+                     "Seconds to wait for the lock; without limit by default");
+  add_nodes(command, arguments->reach);
+  command.callback([&command, &chosen, arguments] {
+    arguments->command = command.remaining();
+    if (arguments->command.empty() || arguments->command.front() != "--")
+      throw CLI::ValidationError("put -- before the command");
+    arguments->command.front() = command.get_option("PROGRAM")->results().front();
+    chosen.action = [arguments]() -> int { run_with_lock(*arguments); };
+  });
+}
+
+}  // namespace
+
+void add_strong_commands(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<StrongArguments>();
+  CLI::App& add =
+      add_bucket_command(app, "add", "Add to a number atomically and print the sum",
+                         "  ouro add stock apples 5\n  ouro add stock apples -3", *arguments);
+  add.add_option("KEY", arguments->key, "An absent key counts as 0")->required();
+  add.add_option("NUMBER", arguments->number, "A 64-bit signed integer")->required();
+  on_chosen(add, chosen, [arguments] { return send_add(*arguments); });
+  CLI::App& txn = add_bucket_command(
+      app, "txn", "Run the transaction on standard input and print its result",
+      "  ouro txn bank < transfer.json              exits with 4 if a compare fails", *arguments);
+  on_chosen(txn, chosen, [arguments] { return send_txn(*arguments); });
+  for (CLI::App* const command : {&add, &txn})
+    command->add_option("--idempotency-key", arguments->idempotency_key,
+                        "A retry with the same key is applied only once");
+  add_lease_commands(app, chosen);
+  add_lock_command(app, chosen);
+}
+
+void add_shard_commands(CLI::App& bucket, Chosen& chosen) {
+  const auto arguments = std::make_shared<StrongArguments>();
+  CLI::App& shards = add_bucket_command(bucket, "shards", "Show the shards of a strong bucket",
+                                        "  ouro bucket shards bank", *arguments);
+  on_chosen(shards, chosen, [arguments] {
+    return ask_and_print(arguments->reach, {"GET", strong_path(*arguments, "shards")}, shards_text);
+  });
+  CLI::App& recover =
+      add_bucket_command(bucket, "recover", "Restart the shards that have lost a majority for good",
+                         "  ouro bucket recover bank --accept-data-loss", *arguments);
+  recover.add_flag("--accept-data-loss", arguments->accept_data_loss,
+                   "Confirm that acknowledged writes may be lost");
+  on_chosen(recover, chosen, [arguments] { return send_recover(*arguments); });
+}
+
+void add_write_conditions(CLI::App& command, KeyCommand& key, bool puts) {
+  CLI::Option* const if_match = command.add_option(
+      "--if-match", key.if_match, "Only if the key has this ETag (strong buckets)");
+  if_match->type_name("ETAG");
+  const auto has_colon = [](const std::string& text) {
+    return std::string(text.find(':') == std::string::npos ? "expected NAME:TOKEN" : "");
+  };
+  command.add_option("--fence", key.fence, "Only while this token holds the lock (strong buckets)")
+      ->type_name("NAME:TOKEN")
+      ->check(has_colon);
+  if (!puts) return;
+  command.add_flag("--if-absent", key.if_absent, "Only if the key does not exist (strong buckets)")
+      ->excludes(if_match);
+  command.add_option("--lease", key.lease, "Delete the key when this lease ends (strong buckets)")
+      ->type_name("ID");
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,110 @@
+#include "cli/connection.hpp"
+
+#include "cli/commands/key_commands.hpp"
+#include "cli/process.hpp"
+#include "cluster/state/rules.hpp"
+#include "net/os/secret_file.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+Error bad_connection_flag(std::string message) {
+  return {ErrorCode::invalid_argument, std::move(message)};
+}
+
+std::string flag_or_variable(const std::string& flag, const char* variable) {
+  return flag.empty() ? environment(variable) : flag;
+}
+
+/// The token in `text`, which `origin` names in errors.
+Result<std::string> parse_bearer_token(std::string_view text, const std::string& origin) {
+  constexpr std::string_view blanks = " \t\r\n";
+  constexpr std::size_t size_max = 4096;
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
+  text = text.substr(0, text.find_last_not_of(blanks) + 1);
+  const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+  if (text.empty() || text.size() > size_max || !printable)
+    return bad_connection_flag(origin + " must contain one token and nothing else");
+  return std::string(text);
+}
+
+/// --token-file, then OURO_TOKEN, then OURO_TOKEN_FILE.
+Status load_token(const ConnectionFlags& flags, Connection& connection) {
+  const std::string variable = flags.token_file.empty() ? environment("OURO_TOKEN") : "";
+  Result<std::string> token = std::string();
+  if (!variable.empty()) {
+    token = parse_bearer_token(variable, "OURO_TOKEN");
+  } else {
+    connection.token_file = flag_or_variable(flags.token_file, "OURO_TOKEN_FILE");
+    if (connection.token_file.empty()) return {};
+    const Result<std::string> text = net::read_credential_file(connection.token_file, "token file");
+    if (!text) return bad_connection_flag(text.error().message);
+    token = parse_bearer_token(*text, "the token file " + connection.token_file);
+  }
+  if (!token) return token.error();
+  connection.credentials.token = *std::move(token);
+  return {};
+}
+
+Status check_tls_files(const client::Credentials& credentials) {
+  const auto& [ca_file, cert_file, key_file, token] = credentials;
+  if (cert_file.empty() && !key_file.empty())
+    return bad_connection_flag("--client-key-file needs --client-cert-file");
+  Result<std::string> read = std::string();
+  if (!ca_file.empty()) read = net::read_credential_file(ca_file, "CA file");
+  if (read && !cert_file.empty()) read = net::read_credential_file(cert_file, "client certificate");
+  if (read && !cert_file.empty())
+    read = net::read_secret_file(key_file.empty() ? cert_file : key_file, "client key");
+  return read ? Status() : bad_connection_flag(read.error().message);
+}
+
+}  // namespace
+
+Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flags) {
+  Connection connection;
+  client::Credentials& credentials = connection.credentials;
+  credentials.ca_file = flag_or_variable(flags.ca_file, "OURO_CA_FILE");
+  credentials.cert_file = flag_or_variable(flags.cert_file, "OURO_CLIENT_CERT_FILE");
+  credentials.key_file = flag_or_variable(flags.key_file, "OURO_CLIENT_KEY_FILE");
+  if (const Status files = check_tls_files(credentials); !files) return files.error();
+  if (const Status token = load_token(flags, connection); !token) return token.error();
+
+  const bool by_default =
+      !flags.node_given && nodes == default_node_url && environment("OURO_NODE").empty();
+  const bool has_tls_files = !credentials.ca_file.empty() || !credentials.cert_file.empty();
+  const auto uses_tls = [&](std::string_view host) {
+    return has_tls_files || (!credentials.token.empty() && !cluster::is_loopback(host));
+  };
+  Result<std::vector<client::Endpoint>> endpoints = client::parse_endpoints(nodes, uses_tls);
+  if (!endpoints) return endpoints.error();
+  connection.nodes = *std::move(endpoints);
+  if (by_default) connection.nodes.front().tls = has_tls_files;
+  return connection;
+}
+
+std::string curl_command(const Connection& connection) {
+  const client::Credentials& credentials = connection.credentials;
+  std::string line = "curl -sS";
+  const auto add_file = [&](const char* option, const std::string& path) {
+    if (!path.empty() && connection.nodes.front().tls) line.append(option) += shell_quoted(path);
+  };
+  add_file(" --cacert ", credentials.ca_file);
+  add_file(" --cert ", credentials.cert_file);
+  add_file(" --key ", credentials.key_file);
+  if (credentials.token.empty()) return line;
+  const std::string token = connection.token_file.empty()
+                                ? "$OURO_TOKEN"
+                                : "$(cat " + shell_quoted(connection.token_file) + ")";
+  return line + " -H \"Authorization: Bearer " + token + "\"";
+}
+
+std::string curl_url(const client::Endpoint& node, const std::string& target) {
+  const std::string path = target.substr(0, target.find('?')) + "/";
+  const bool has_dots = path.find("/./") != path.npos || path.find("/../") != path.npos;
+  return (has_dots ? "--path-as-is " : "") + shell_quoted(node.url() + target);
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,42 @@
+// Which nodes a command connects to, and with which credentials.
+#pragma once
+
+#include "base/result.hpp"
+#include "client/credentials.hpp"
+#include "client/endpoint.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::cli {
+
+/// The flags that accompany --node. An empty one falls back to its environment variable.
+struct ConnectionFlags {
+  std::string ca_file{};
+  std::string token_file{};
+  std::string cert_file{};
+  std::string key_file{};
+  bool node_given = false;  ///< --node was passed.
+};
+
+struct Connection {
+  std::vector<client::Endpoint> nodes;  ///< At least one.
+  client::Credentials credentials;
+  std::string token_file;  ///< Empty if the token, if any, is from OURO_TOKEN.
+};
+
+/// Parses the node list and reads the token; connects to nothing yet. Nodes without a scheme use
+/// https if there is a CA file or a client certificate. So do remote ones if there is a token,
+/// which then never crosses a network in the clear unless the user wrote http://.
+/// Errors: invalid_argument, which never quotes a secret.
+Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flags);
+
+/// "curl -sS" with the options for the credentials. It names the token's file or variable, never
+/// the token.
+std::string curl_command(const Connection& connection);
+
+/// The end of a curl command: the quoted URL, and the option that keeps "." and ".." in it.
+std::string curl_url(const client::Endpoint& node, const std::string& target);
+
+}  // namespace ouro::cli

@@ -1,0 +1,53 @@
+// Sends operations to /v1/batch and repeats those that a busy node did not execute.
+#pragma once
+
+#include "cli/commands/command_set.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::cli {
+
+/// Callers send a batch before it would exceed either bound; one operation may be larger alone.
+constexpr std::size_t client_batch_operations = 100;
+constexpr std::size_t client_batch_bytes = std::size_t{1} << 20;
+
+class BatchClient {
+ public:
+  /// Both must outlive the object.
+  BatchClient(client::Client& client, const Reach& reach) : client_(client), reach_(reach) {}
+
+  /// Returns one result per operation, which may be a failure. Repeating may reorder operations, so
+  /// no two may write the same key. If a whole request fails, reports it and returns nothing.
+  std::optional<std::vector<Json>> run(const std::vector<std::string>& operations, bool writes);
+
+  /// The same for one operation.
+  std::optional<Json> run_one(std::string operation, bool writes);
+
+  /// The exit code for the failure that run() reported.
+  int exit_code() const { return exit_code_; }
+
+ private:
+  std::optional<Json> post(const std::string& body, std::size_t count, bool writes);
+
+  client::Client& client_;
+  const Reach& reach_;
+  int exit_code_ = 0;
+};
+
+/// A failed result as the response of a single request, for tell_failure().
+client::Answer answer_of_result(const Json& result);
+
+/// The properties of a bucket, or nothing if they cannot be read.
+std::optional<Json> bucket_properties(client::Client& client, const Reach& reach,
+                                      const std::string& bucket);
+
+/// A random key that makes one write safe to repeat.
+std::string new_idempotency_key();
+
+std::int64_t unix_time_ms();
+
+}  // namespace ouro::cli

@@ -1,0 +1,44 @@
+// Builds the operations of /v1/batch that read and write values without loss.
+#pragma once
+
+#include "cli/interchange/record.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::cli {
+
+struct BatchPut {
+  std::string_view bucket;
+  std::string_view key;
+  std::string_view context{};          ///< Empty: the put replaces all values.
+  std::string_view idempotency_key{};  ///< Empty: none.
+  std::int64_t now_ms = 0;             ///< Unix time, to turn an expiry into a TTL.
+};
+
+/// Each returns one operation as JSON text. `value` must not have expired.
+std::string put_operation(const BatchPut& put, const StoredValue& value);
+std::string get_operation(std::string_view bucket, std::string_view key);
+
+bool has_expired(const StoredValue& value, std::int64_t now_ms);
+
+/// The TTL to write a value with, rounded up so that it never expires early. Absent: the bucket's.
+std::optional<std::uint64_t> ttl_to_write(const StoredValue& value, std::int64_t now_ms);
+
+/// The properties of a bucket that decide whether a write is accepted.
+struct BucketLimits {
+  std::uint64_t value_max = UINT64_MAX;
+  std::uint64_t siblings_max = UINT64_MAX;
+  bool keeps_siblings = true;
+  bool require_context = false;
+};
+
+bool is_bucket_name(std::string_view name);
+
+/// Why a node would reject the record, if it would. The bucket name must be valid.
+std::optional<std::string> limit_violation(const ImportRecord& record, const BucketLimits& limits,
+                                           std::int64_t now_ms);
+
+}  // namespace ouro::cli

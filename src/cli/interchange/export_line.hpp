@@ -1,0 +1,21 @@
+// Converts the values in a node's responses to the lines of an export (docs/formats.md).
+#pragma once
+
+#include "cli/interchange/record.hpp"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <string>
+#include <vector>
+
+namespace ouro::cli {
+
+/// The line for a key, without its line feed. `item` is the key's entry in a listing. `result` is
+/// a batch result of status 200 or 300, or the entry of a snapshot listing with values.
+std::string export_line(const std::string& bucket, const nlohmann::ordered_json& item,
+                        const nlohmann::ordered_json& result);
+
+/// The values of a batch result of status 200 or 300, newest first.
+Result<std::vector<StoredValue>> stored_values(const nlohmann::ordered_json& result);
+
+}  // namespace ouro::cli

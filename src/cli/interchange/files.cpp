@@ -1,0 +1,125 @@
+#include "cli/interchange/files.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <filesystem>
+
+namespace ouro::cli {
+namespace {
+
+/// Names such as /dev/stdout stand for an open file, which the shell may be appending to.
+bool names_open_file(const std::string& path) {
+  return path.starts_with("/dev/std") || path.starts_with("/dev/fd/") || path.starts_with("/proc/");
+}
+
+/// Follows symbolic links, also to a file that does not exist yet.
+std::filesystem::path link_target(std::filesystem::path path) {
+  constexpr int links_max = 40;
+  std::error_code error;
+  for (int i = 0; i < links_max && std::filesystem::is_symlink(path, error); ++i)
+    path = path.parent_path() / std::filesystem::read_symlink(path, error);
+  return std::filesystem::absolute(path, error);
+}
+
+}  // namespace
+
+Result<ByteSource> open_input_file(const std::string& path) {
+  const auto read_error = [path] {
+    return Error{ErrorCode::io, fmt::format("cannot read {}: {}", path, std::strerror(errno))};
+  };
+  const auto close = [](std::FILE* file) {
+    if (file != nullptr && file != stdin) std::fclose(file);
+  };
+  const std::shared_ptr<std::FILE> file(path == "-" ? stdin : std::fopen(path.c_str(), "rbe"),
+                                        close);
+  if (!file) return read_error();
+  return ByteSource([file, read_error]() -> Result<std::string> {
+    std::string piece(65'536, '\0');
+    piece.resize(std::fread(piece.data(), 1, piece.size(), file.get()));
+    if (std::ferror(file.get()) != 0) return read_error();
+    return piece;
+  });
+}
+
+Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path) {
+  std::unique_ptr<OutputFile> out(new OutputFile(path));
+  struct stat old {};
+  const bool exists = ::stat(path.c_str(), &old) == 0;
+  if (path == "-") {
+    out->file_ = stdout;
+  } else if (names_open_file(path) || (exists && !S_ISREG(old.st_mode))) {
+    out->file_ = std::fopen(path.c_str(), "abe");
+    if (out->file_ == nullptr) return out->write_error();
+  } else {
+    if (exists ? ::access(path.c_str(), W_OK) != 0 : errno != ENOENT) return out->write_error();
+    if (const Status opened = out->open_replacement(); !opened) return opened.error();
+    const int descriptor = ::fileno(out->file_);
+    // Only root may give a file away. If the group cannot be kept, its permissions are dropped.
+    const bool same_group =
+        exists && (::fchown(descriptor, old.st_uid, old.st_gid) == 0 ||
+                   ::fchown(descriptor, static_cast<uid_t>(-1), old.st_gid) == 0);
+    if (exists) ::fchmod(descriptor, old.st_mode & (same_group ? 0777 : 0707));
+  }
+  return out;
+}
+
+Status OutputFile::open_replacement() {
+  const std::filesystem::path target = link_target(path_);
+  const std::filesystem::path directory = target.parent_path();
+  target_ = target;
+  temporary_ = directory / fmt::format(".ouro-export-{}-{:x}", ::getpid(),
+                                       std::chrono::system_clock::now().time_since_epoch().count());
+  // An unnamed file leaves nothing behind if the process is killed. Naming it later needs /proc.
+  int descriptor = ::access("/proc/self/fd", F_OK) == 0
+                       ? ::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0666)
+                       : -1;
+  if (descriptor < 0) {
+    descriptor = ::open(temporary_.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666);
+    named_ = descriptor >= 0;
+  }
+  if (descriptor >= 0) file_ = ::fdopen(descriptor, "wb");
+  if (file_ == nullptr) return write_error();
+  return {};
+}
+
+OutputFile::~OutputFile() {
+  if (file_ != nullptr && file_ != stdout) std::fclose(file_);
+  if (named_) ::unlink(temporary_.c_str());
+}
+
+Error OutputFile::write_error() const {
+  const char* const reason = std::strerror(errno);
+  return {ErrorCode::io,
+          fmt::format("cannot write {}: {}", path_ == "-" ? "standard output" : path_, reason)};
+}
+
+Status OutputFile::write(std::string_view bytes) {
+  if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) return write_error();
+  return {};
+}
+
+Status OutputFile::commit() {
+  if (std::fflush(file_) != 0) return write_error();
+  if (target_.empty()) return {};
+  const int descriptor = ::fileno(file_);
+  if (::fsync(descriptor) != 0) return write_error();
+  const std::string self = fmt::format("/proc/self/fd/{}", descriptor);
+  named_ = named_ ||
+           ::linkat(AT_FDCWD, self.c_str(), AT_FDCWD, temporary_.c_str(), AT_SYMLINK_FOLLOW) == 0;
+  if (!named_ || ::rename(temporary_.c_str(), target_.c_str()) != 0) return write_error();
+  named_ = false;
+  const int directory =
+      ::open(std::filesystem::path(target_).parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+  if (directory < 0) return {};  // the directory is not readable, so it cannot be synced
+  Status synced = ::fsync(directory) == 0 || errno == EINVAL ? Status() : Status(write_error());
+  ::close(directory);
+  return synced;
+}
+
+}  // namespace ouro::cli

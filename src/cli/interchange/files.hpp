@@ -1,0 +1,45 @@
+// The files that `ouro import` reads and `ouro export` writes. The path "-" is standard I/O.
+#pragma once
+
+#include "cli/interchange/text_input.hpp"
+
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace ouro::cli {
+
+/// Reads any kind of file to its end, including pipes and the files of /proc.
+Result<ByteSource> open_input_file(const std::string& path);
+
+/// A file that takes the place of `path` only when it is complete and on disk. If the object is
+/// destroyed or the process dies before commit(), `path` is unchanged.
+///
+/// A symbolic link is followed, and an existing file's permissions are kept. Pipes and devices are
+/// written directly.
+class OutputFile {
+ public:
+  static Result<std::unique_ptr<OutputFile>> open(const std::string& path);
+
+  ~OutputFile();
+  OutputFile(const OutputFile&) = delete;
+  OutputFile& operator=(const OutputFile&) = delete;
+
+  Status write(std::string_view bytes);
+  Status commit();
+
+ private:
+  explicit OutputFile(std::string path) : path_(std::move(path)) {}
+
+  Status open_replacement();
+  Error write_error() const;
+
+  const std::string path_;
+  std::FILE* file_ = nullptr;
+  std::string target_;     // what commit() replaces; empty if the file is written directly
+  std::string temporary_;  // the file's name until then
+  bool named_ = false;     // whether `temporary_` exists
+};
+
+}  // namespace ouro::cli

@@ -1,0 +1,120 @@
+#include "cli/interchange/json_records.hpp"
+
+#include "cli/interchange/record_builder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+ImportFormat format_of_record(const InputObject& object) {
+  const auto has_number = [&object](std::string_view name) {
+    const InputField* const field = object.find(name);
+    return field != nullptr && field->kind == InputField::Kind::number;
+  };
+  if (object.find("bucket") != nullptr || object.find("key") == nullptr) return ImportFormat::json;
+  if (has_number("create_revision") && has_number("mod_revision")) return ImportFormat::etcd;
+  const bool only_consul_fields = std::ranges::all_of(object.fields, [](const InputField& field) {
+    return field.name == "key" || field.name == "flags" || field.name == "value" ||
+           field.name == "namespace" || field.name == "partition";
+  });
+  return only_consul_fields && has_number("flags") ? ImportFormat::consul : ImportFormat::json;
+}
+
+bool is_etcd_response(const InputObject& object) {
+  const InputField* const entries = object.find("kvs");
+  if (entries != nullptr && entries->kind == InputField::Kind::other && entries->text == "[")
+    return true;
+  const InputField* const header = object.find("header");  // of an empty range
+  return header != nullptr && object.find("key") == nullptr &&
+         header->text.find("\"cluster_id\"") != std::string::npos;
+}
+
+class JsonRecordReader final : public RecordReader {
+ public:
+  JsonRecordReader(TextInput input, const ImportOptions& options)
+      : input_(std::move(input)), builder_(options, false), format_(options.format) {
+    if (!options.key_field.empty() || !options.value_field.empty()) format_ = ImportFormat::json;
+  }
+
+  Result<std::optional<ImportRecord>> next() override {
+    for (;;) {
+      if (place_ == Place::top && !peek_json(input_)) break;
+      Result<std::optional<InputObject>> object = place_ == Place::top ? at_top() : in_array();
+      if (!object) return object.error();
+      if (!*object) continue;
+      Result<ImportRecord> record = build(**std::move(object));
+      if (!record) return record.error();
+      return std::optional(*std::move(record));
+    }
+    if (input_.error()) return line_error(input_.line(), input_.error()->message);
+    return std::optional<ImportRecord>();
+  }
+
+ private:
+  enum class Place : std::uint8_t { top, array, etcd_entries };
+
+  /// These two return nothing if they consumed only the structure around records.
+  Result<std::optional<InputObject>> at_top() {
+    first_element_ = true;
+    if (input_.peek() == '[') {
+      input_.skip(1);
+      place_ = Place::array;
+      return std::optional<InputObject>();
+    }
+    const bool may_be_etcd = format_ == ImportFormat::detect || format_ == ImportFormat::etcd;
+    Result<InputObject> object = read_json_object(input_, may_be_etcd ? "kvs" : "");
+    if (!object) return object.error();
+    if (!may_be_etcd || !is_etcd_response(*object)) return std::optional(*std::move(object));
+    format_ = ImportFormat::etcd;
+    if (object->fields.back().text == "[") place_ = Place::etcd_entries;
+    warn_if_cut(*object);
+    return std::optional<InputObject>();
+  }
+
+  Result<std::optional<InputObject>> in_array() {
+    const Result<bool> more = next_json_element(input_, std::exchange(first_element_, false));
+    if (!more) return more.error();
+    if (!*more && std::exchange(place_, Place::top) == Place::array)
+      return std::optional<InputObject>();
+    Result<InputObject> object = *more ? read_json_object(input_) : read_json_object_tail(input_);
+    if (!object) return object.error();
+    if (*more) return std::optional(*std::move(object));
+    warn_if_cut(*object);
+    return std::optional<InputObject>();
+  }
+
+  void warn_if_cut(const InputObject& response) {
+    const InputField* const more = response.find("more");
+    if (more != nullptr && more->text == "true")
+      builder_.warn_once(response.line, "etcd returned only part of the range (\"more\":true)");
+  }
+
+  Result<ImportRecord> build(InputObject object) {
+    if (format_ == ImportFormat::detect) {
+      format_ = format_of_record(object);
+      if (format_ == ImportFormat::consul)
+        builder_.warn_once(object.line,
+                           "field \"flags\" marks a Consul export, so values are decoded from "
+                           "base64; pass --format consul to confirm, or --format json");
+    }
+    if (format_ == ImportFormat::consul) return builder_.build_consul(object);
+    if (format_ == ImportFormat::etcd) return builder_.build_etcd(object);
+    return builder_.build(std::move(object));
+  }
+
+  TextInput input_;
+  RecordBuilder builder_;
+  ImportFormat format_;
+  Place place_ = Place::top;
+  bool first_element_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<RecordReader> json_records(TextInput input, const ImportOptions& options) {
+  return std::make_unique<JsonRecordReader>(std::move(input), options);
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,72 @@
+// The unit of an import: one key with its values, independent of the file format.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::cli {
+
+/// The largest record of an input file. The largest key with all its siblings fits, even escaped.
+constexpr std::size_t import_record_max = std::size_t{128} << 20;
+
+/// The most fields or columns of a record.
+constexpr std::size_t import_fields_max = 16'384;
+
+/// A value and everything that is stored with it.
+struct StoredValue {
+  std::string bytes;
+  std::string content_type;                  ///< Empty: the server's default.
+  std::string meta;                          ///< Encoded as in api/http/value_meta.hpp.
+  std::optional<std::int64_t> expires_ms;    ///< Unix time. Takes precedence over the TTL.
+  std::optional<std::uint64_t> ttl_seconds;  ///< 0: permanent. Absent: the bucket's TTL.
+};
+
+struct ImportRecord {
+  std::uint64_t line = 0;  ///< Where the record starts, from 1.
+  std::string bucket;
+  std::string key;
+  std::vector<StoredValue> values;  ///< At least one. Siblings are ordered newest first.
+  bool leased = false;              ///< The key was attached to a lease of a strong bucket.
+};
+
+enum class ImportFormat : std::uint8_t { detect, json, csv, consul, etcd };
+
+struct ImportOptions {
+  ImportFormat format = ImportFormat::detect;
+  std::string bucket;       ///< Overrides the bucket of each record.
+  std::string key_field;    ///< Empty: "key". Otherwise the whole record is the default value.
+  std::string value_field;  ///< Empty: "value".
+  std::string encoding;     ///< An iconv name. Empty: UTF-8, or what a byte order mark says.
+  char delimiter = '\0';    ///< Of CSV. NUL: detect it.
+  std::optional<int> utc_offset_minutes;         ///< Of times that have no offset.
+  std::function<void(const std::string&)> warn;  ///< Must be set.
+};
+
+/// Reads the records of one input in order, holding one in memory at a time.
+class RecordReader {
+ public:
+  virtual ~RecordReader() = default;
+
+  /// The next record, or nothing at the end. An error names the line and ends the input.
+  virtual Result<std::optional<ImportRecord>> next() = 0;
+};
+
+inline Error line_error(std::uint64_t line, std::string_view message) {
+  return {ErrorCode::invalid_argument,
+          "line " + std::to_string(line) + ": " + std::string(message)};
+}
+
+/// `text` in quotes for a message, cut to a readable length.
+inline std::string quoted_excerpt(std::string_view text) {
+  constexpr std::size_t size_max = 60;
+  return '"' + std::string(text.substr(0, size_max)) + (text.size() > size_max ? "...\"" : "\"");
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,233 @@
+#include "cli/lock/locked_run.hpp"
+
+#include "cli/exit_code.hpp"
+#include "cli/lock/process_group.hpp"
+#include "cli/lock/retried_request.hpp"
+#include "cli/report.hpp"
+#include "runtime/url.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string text_field_of(const client::Answer& answer, const char* name) {
+  const Json document = Json::parse(answer.body, nullptr, false);
+  return document.contains(name) && document.at(name).is_string()
+             ? document.at(name).get<std::string>()
+             : std::string();
+}
+
+/// Keeps a lease alive. The lease is certain to last for its TTL from when the last successful
+/// renewal was sent, and no longer.
+class LeaseKeeper {
+ public:
+  LeaseKeeper(Connection connection, std::string target, Uptime ttl,
+              const RetriedRequest::Response& grant)
+      : connection_(std::move(connection)),
+        target_(std::move(target)),
+        ttl_(ttl),
+        renewed_(grant.sent),
+        node_(grant.node) {}
+
+  /// Renews if that is due; returns when to call again at the latest.
+  Uptime poll() {
+    if (ended_) return uptime() + ttl_;
+    if (!renewal_ && uptime() >= renewed_ + ttl_ / 4)
+      renewal_.emplace(connection_, node_,
+                       RetriedRequest::Plan{"PUT", target_, "", ttl_ / 8, ttl_});
+    if (!renewal_) return renewed_ + ttl_ / 4;
+    const std::optional<RetriedRequest::Response> response = renewal_->poll();
+    if (!response) return renewal_->next_attempt();
+    renewal_.reset();
+    ended_ = !response->answer.ok();
+    failure_ = response->answer.detail;
+    if (!ended_) renewed_ = response->sent;
+    node_ = response->node;
+    return uptime();
+  }
+
+  /// The time between TERM and KILL.
+  Uptime grace() const { return std::min<Uptime>(ttl_ / 5, 2s); }
+  /// When the command must be told to stop, so that it is gone before the lease can expire.
+  Uptime stop_time() const { return renewed_ + ttl_ - grace(); }
+  bool has_ended() const { return ended_; }
+  bool is_lost() const { return ended_ || uptime() >= stop_time(); }
+  std::string loss() const { return ended_ ? failure_ : "no node renewed it in time"; }
+
+  const std::string& target() const { return target_; }
+  /// The node that responded last.
+  std::size_t node() const { return node_; }
+
+ private:
+  Connection connection_;
+  std::string target_;
+  Uptime ttl_;
+  Uptime renewed_;
+  std::size_t node_;
+  std::optional<RetriedRequest> renewal_;
+  bool ended_ = false;
+  std::string failure_;
+};
+
+class LockedRun {
+ public:
+  LockedRun(const LockArguments& arguments, Connection connection)
+      : arguments_(arguments),
+        connection_(std::move(connection)),
+        bucket_(percent_encode(arguments.bucket, false)),
+        ttl_(std::chrono::seconds(arguments.ttl_seconds)),
+        timeout_(arguments.reach.timeout_ms) {}
+
+  int run() {
+    if (const std::optional<int> failure = grant()) return *failure;
+    if (const std::optional<int> failure = acquire()) {
+      revoke();
+      return *failure;
+    }
+    const int code = supervise();
+    const bool lasted = revoke();
+    if (lasted || lost_) return code;
+    return report_loss("it ended before the command did");
+  }
+
+ private:
+  /// Renews the lease and waits, at most until `due`. Returns a signal to act on, or 0.
+  int wait_until(Uptime due) {
+    if (keeper_) due = std::min(due, keeper_->poll());
+    // The wait does not count a suspension of the machine, so it is kept short.
+    return wait_for_signal(std::min<Uptime>(due - uptime(), 250ms));
+  }
+
+  /// Nothing at the deadline, after a signal, or if no node can be reached before there is a lease.
+  std::optional<RetriedRequest::Response> complete(RetriedRequest& request, Uptime deadline) {
+    while (uptime() < deadline && signal_ == 0) {
+      if (auto response = request.poll()) return response;
+      if (!keeper_ && request.is_unreachable()) break;
+      signal_ = wait_until(std::min(deadline, request.next_attempt()));
+    }
+    return std::nullopt;
+  }
+
+  int report_failure(const RetriedRequest& request,
+                     const std::optional<RetriedRequest::Response>& response) const {
+    if (signal_ != 0) return 128 + signal_;
+    if (response) return tell_failure(response->answer, false);
+    // Whatever was applied ends with the lease, so the outcome is not in doubt.
+    Result<client::Answer> failure = request.last_failure();
+    if (failure) failure->indeterminate = false;
+    return tell_failure(failure, false);
+  }
+
+  int report_loss(const std::string& reason) {
+    lost_ = true;
+    say_error("the lease of lock " + arguments_.name + " was lost: " + reason, "");
+    return conflict;
+  }
+
+  std::optional<int> grant() {
+    const std::string body = Json{{"ttl", arguments_.ttl_seconds}}.dump();
+    const Uptime hedge_after = std::min<Uptime>(ttl_ / 4, 1s);
+    RetriedRequest request(connection_, 0,
+                           {"POST", "/v1/leases/" + bucket_, body, hedge_after, timeout_});
+    const auto response = complete(request, uptime() + timeout_);
+    if (!response || !response->answer.ok()) return report_failure(request, response);
+    lease_ = text_field_of(response->answer, "lease");
+    keeper_.emplace(connection_, "/v1/leases/" + bucket_ + "/" + percent_encode(lease_, false),
+                    ttl_, *response);
+    return std::nullopt;
+  }
+
+  std::optional<int> acquire() {
+    const std::string target =
+        "/v1/locks/" + bucket_ + "/" + percent_encode(arguments_.name, false);
+    const Uptime began = uptime();
+    while (true) {
+      std::chrono::seconds wait = 5s;
+      if (arguments_.wait_seconds) {
+        const Uptime left = began + std::chrono::seconds(*arguments_.wait_seconds) - uptime();
+        wait = std::clamp(std::chrono::round<std::chrono::seconds>(left), 0s, wait);
+      }
+      const std::string body = Json{{"lease", lease_}, {"wait", wait.count()}}.dump();
+      RetriedRequest request(connection_, keeper_->node(),
+                             {"POST", target, body, wait + 1s, wait + timeout_});
+      const auto response = complete(request, uptime() + wait + timeout_);
+      if (response && response->answer.code == "lease_not_found")
+        return report_loss(response->answer.detail);
+      if (!response || !response->answer.ok()) return report_failure(request, response);
+      token_ = text_field_of(response->answer, "token");
+      if (response->answer.status == 200) return confirm_lease();
+      if (wait > 0s) continue;
+      say_error("lock " + arguments_.name + " is still held by another lease",
+                "pass a longer --wait");
+      return conflict;
+    }
+  }
+
+  /// A lease outlasts an outage of the cluster, but the command needs a recent renewal to start.
+  std::optional<int> confirm_lease() {
+    const Uptime deadline = uptime() + timeout_;
+    while (keeper_->is_lost() && !keeper_->has_ended() && signal_ == 0 && uptime() < deadline)
+      signal_ = wait_until(deadline);
+    if (signal_ != 0) return 128 + signal_;
+    return keeper_->is_lost() ? std::optional(report_loss(keeper_->loss())) : std::nullopt;
+  }
+
+  int supervise() {
+    ProcessGroup group;
+    const Status started =
+        group.start(arguments_.command,
+                    {"OURO_FENCE=" + arguments_.name + ":" + token_, "OURO_LEASE=" + lease_});
+    if (!started) return tell_failure(started.error(), false);
+    while (!keeper_->is_lost()) {
+      if (const std::optional<int> code = group.exit_code()) return *code;
+      if (const int signal = wait_until(keeper_->stop_time())) group.relay(signal);
+    }
+    group.terminate();
+    const Uptime kill_time = uptime() + keeper_->grace();
+    while (uptime() < kill_time && (!group.exit_code() || group.has_members()))
+      wait_for_signal(10ms);
+    if (group.has_members()) group.kill();
+    while (!group.exit_code()) wait_for_signal(100ms);
+    return report_loss(keeper_->loss());
+  }
+
+  /// Frees the lock, or the place in its queue. False if the lease had ended already.
+  bool revoke() {
+    if (keeper_->has_ended()) return false;
+    signal_ = 0;
+    RetriedRequest request(connection_, keeper_->node(),
+                           {"DELETE", keeper_->target(), "", 1s, timeout_});
+    keeper_.reset();
+    const auto response = complete(request, uptime() + std::min(lost_ ? 1s : ttl_, timeout_));
+    if (!response && !lost_)
+      say("warning: the lease could not be revoked; the lock is released when it expires");
+    // After several attempts, a 404 may be the work of an earlier one.
+    return !response || response->answer.status != 404 || request.attempts() > 1;
+  }
+
+  const LockArguments& arguments_;
+  Connection connection_;
+  std::string bucket_;  // percent-encoded
+  Uptime ttl_;
+  Uptime timeout_;
+  std::string lease_;
+  std::string token_;
+  std::optional<LeaseKeeper> keeper_;
+  int signal_ = 0;  // received while no command runs
+  bool lost_ = false;
+};
+
+}  // namespace
+
+void run_with_lock(const LockArguments& arguments) {
+  Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) end_process(tell_failure(connection.error(), false));
+  block_relayed_signals();
+  end_process(LockedRun(arguments, *std::move(connection)).run());
+}
+
+}  // namespace ouro::cli

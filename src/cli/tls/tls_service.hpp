@@ -1,0 +1,39 @@
+// A node's TLS credentials: read at the start, and again whenever their files change.
+#pragma once
+
+#include "base/result.hpp"
+#include "cli/config.hpp"
+#include "runtime/resources.hpp"
+
+#include <memory>
+
+namespace ouro::net {
+class TlsEndpoint;
+}
+
+namespace ouro::cli {
+
+/// Outlives the servers and transports. Thread-safe.
+///
+/// A thread compares the contents of the files once a second. Unlike inotify or modification
+/// times, that notices every way of replacing them, including Kubernetes' swap of a symbolic link.
+/// Files that are not valid leave the previous credentials in use.
+class TlsService {
+ public:
+  /// Errors: those of reading the files and of net::TlsContext::create().
+  static Result<std::unique_ptr<TlsService>> open(const Config& config);
+  ~TlsService();
+
+  /// Null if TLS is off for that port.
+  net::TlsEndpoint* http() const;
+  net::TlsEndpoint* peers() const;
+
+  Resources::Tls report() const;
+
+ private:
+  struct Impl;
+  explicit TlsService(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace ouro::cli

@@ -1,0 +1,188 @@
+// Applies changes of users, roles and tokens.
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/access_fields.hpp"
+#include "cluster/state/access_rules.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+/// A change in progress on a copy of the state, which is discarded if any part is refused.
+class AccessEdit {
+ public:
+  AccessEdit(AccessState before, Epoch epoch) : next_(std::move(before)), epoch_(epoch) {}
+
+  Status apply(const ChangeAccess& change) {
+    for (const auto& [name, role] : change.roles)
+      if (Status done = role ? put_role(name, *role) : delete_role(name); !done) return done;
+    for (const auto& [name, user] : change.users)
+      if (Status done = user ? put_user(name, *user) : delete_user(name); !done) return done;
+    for (const auto& [id, token] : change.tokens) {
+      Status done = !token ? revoke(id) : change.enroll ? enroll(id, *token) : issue(id, *token);
+      if (!done) return done;
+    }
+    expire(change.expired_until);
+    return policy_grew_ ? check_size() : Status();
+  }
+
+  bool changed() const { return steps_ > 0; }
+  /// Never names a prefix, because prefixes are parts of key names.
+  std::string summary() const {
+    return steps_ == 1 ? first_ : first_ + ", and " + std::to_string(steps_ - 1) + " more changes";
+  }
+  AccessState finish() && {
+    next_.revision = epoch_;
+    return std::move(next_);
+  }
+
+ private:
+  void note(std::string step) {
+    if (steps_++ == 0) first_ = std::move(step);
+  }
+
+  static Error missing(const std::string& kind, const std::string& name) {
+    const bool printable = check_access_name(kind, name).has_value();
+    return refuse(ErrorCode::not_found,
+                  "there is no " + (printable ? kind + " " + name : "such " + kind));
+  }
+
+  Status put_role(const std::string& name, const Role& role) {
+    if (Status valid = check_role(name, role); !valid) return valid;
+    if (next_.roles.contains(name) && next_.roles.at(name) == role) return {};
+    next_.roles[name] = role;
+    policy_grew_ = true;
+    std::string step = "role " + name + " grants";
+    for (const Grant& grant : role.grants) {
+      step.append(&grant == &role.grants.front() ? " " : "; ").append(verbs_text(grant.verbs));
+      if (grant.bucket.empty()) continue;
+      step.append(grant.prefix.empty() ? " on bucket " : " on a prefix of bucket ");
+      step.append(grant.bucket);
+    }
+    note(role.grants.empty() ? step + " nothing" : step);
+    return {};
+  }
+
+  Status delete_role(const std::string& name) {
+    if (builtin_roles().contains(name))
+      return refuse(ErrorCode::invalid_argument,
+                    "role " + name + " is built in and cannot be deleted");
+    if (!next_.roles.contains(name)) return missing("role", name);
+    next_.roles.edit().erase(name);
+    for (auto& entry : next_.users.edit()) std::erase(entry.second.roles, name);
+    note("role " + name + " was deleted");
+    return {};
+  }
+
+  Status put_user(const std::string& name, const User& user) {
+    if (Status valid = check_user(next_, name, user); !valid) return valid;
+    if (next_.users.contains(name) && next_.users.at(name) == user) return {};
+    next_.users[name] = user;
+    policy_grew_ = true;
+    std::string step = "user " + name + (user.roles.empty() ? " has no roles" : " has the roles");
+    for (const std::string& role : user.roles) step.append(" ").append(role);
+    if (user.rate_limit != 0) step += " and a rate limit of " + std::to_string(user.rate_limit);
+    note(std::move(step));
+    return {};
+  }
+
+  Status delete_user(const std::string& name) {
+    if (!next_.users.contains(name)) return missing("user", name);
+    next_.users.edit().erase(name);
+    std::erase_if(next_.tokens.edit(),
+                  [&](const auto& entry) { return entry.second.user == name; });
+    note("user " + name + " was deleted");
+    return {};
+  }
+
+  bool was_enrolled(const std::string& id) const {
+    return std::ranges::find(next_.enrolled, id) != next_.enrolled.end();
+  }
+
+  Status add_token(const std::string& id, AccessToken token, Epoch epoch) {
+    if (Status valid = check_token(next_, id, token); !valid) return valid;
+    if (next_.tokens.contains(id) || was_enrolled(id))
+      return refuse(ErrorCode::exists, "a token with the id " + id + " exists already");
+    note("token " + id + (epoch != 0 ? " was issued to user " : " was enrolled for user ") +
+         token.user);
+    token.epoch = epoch;
+    next_.tokens[id] = std::move(token);
+    return {};
+  }
+
+  Status issue(const std::string& id, const AccessToken& token) {
+    if (next_.tokens.size() >= AccessLimits::tokens)
+      return refuse(ErrorCode::busy, "the limit of " + std::to_string(AccessLimits::tokens) +
+                                         " tokens is reached: revoke those that are not in use");
+    return add_token(id, token, epoch_);
+  }
+
+  Status enroll(const std::string& id, const AccessToken& token) {
+    if (was_enrolled(id)) return {};
+    if (next_.enrolled.size() >= AccessLimits::enrolled)
+      return refuse(ErrorCode::busy, "the limit of " + std::to_string(AccessLimits::enrolled) +
+                                         " enrolled admin tokens is reached");
+    std::vector<std::string>& roles = next_.users[token.user].roles;
+    if (std::ranges::find(roles, admin_name) == roles.end()) {
+      if (roles.size() == AccessLimits::roles_per_user) roles.pop_back();
+      roles.emplace_back(admin_name);
+    }
+    if (Status added = add_token(id, token, 0); !added) return added;
+    next_.enrolled.push_back(id);
+    return {};
+  }
+
+  Status revoke(const std::string& id) {
+    if (!next_.tokens.contains(id)) return missing("token", id);
+    note("token " + id + " of user " + next_.tokens.at(id).user + " was revoked");
+    next_.tokens.edit().erase(id);
+    return {};
+  }
+
+  void expire(std::uint64_t until) {
+    if (until == 0) return;
+    const std::size_t count = std::erase_if(next_.tokens.edit(), [until](const auto& entry) {
+      return entry.second.expires != 0 && entry.second.expires <= until;
+    });
+    if (count > 0) note("expired tokens were deleted: " + std::to_string(count));
+  }
+
+  Status check_size() const {
+    std::string bytes;
+    FieldWriter writer(bytes);
+    policy_fields(writer, next_);
+    const bool fits = next_.roles.size() <= AccessLimits::roles &&
+                      next_.users.size() <= AccessLimits::users &&
+                      bytes.size() <= AccessLimits::policy_bytes;
+    if (fits) return {};
+    return refuse(ErrorCode::busy, "a cluster has at most " + std::to_string(AccessLimits::roles) +
+                                       " roles and " + std::to_string(AccessLimits::users) +
+                                       " users, of " + std::to_string(AccessLimits::policy_bytes) +
+                                       " bytes together: delete those that are not in use");
+  }
+
+  AccessState next_;
+  Epoch epoch_;
+  std::size_t steps_ = 0;
+  std::string first_;
+  bool policy_grew_ = false;
+};
+
+}  // namespace
+
+// These changes go to the audit log, and not to the cluster's history, which monitors can read.
+Result<Applied> carry_out(State& state, const ChangeAccess& change, const Origin&) {
+  AccessEdit edit(state.access, state.epoch + 1);
+  if (const Status done = edit.apply(change); !done) return done.error();
+  if (!edit.changed()) return already(state, "nothing had to be changed");
+  begin(state);
+  std::string what = edit.summary();
+  what.resize(std::min(what.size(), StateLimits::what_bytes));
+  state.access = std::move(edit).finish();
+  return untold(state, std::move(what));
+}
+
+}  // namespace ouro::cluster::apply_parts

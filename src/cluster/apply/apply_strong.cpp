@@ -1,0 +1,265 @@
+// The life of a strong bucket: creation, placement reports, eras, forced recovery and the drop.
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/rules.hpp"
+#include "cluster/state/shard_placement.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+const StrongBucket* find_strong(const State& state, const std::string& name) {
+  const auto at = state.strong.find(name);
+  return at == state.strong.end() ? nullptr : &at->second;
+}
+
+Error no_strong_bucket(const std::string& name) {
+  return refuse(ErrorCode::not_found, "there is no strong bucket " + name);
+}
+
+Error strong_bucket_busy(const std::string& name, const StrongBucket& bucket) {
+  const bool creating = bucket.phase == StrongPhase::creating;
+  return refuse(ErrorCode::busy, "strong bucket " + name + " is being " +
+                                     (creating ? "created" : "dropped") + ": try again later");
+}
+
+Status check_era(Era last) {
+  if (last < era_max) return {};
+  return refuse(ErrorCode::invalid_argument,
+                "era " + std::to_string(last) +
+                    " is too high: revisions have room for eras up to " + std::to_string(era_max));
+}
+
+BucketProperties within_strong_limits(BucketProperties properties) {
+  properties.value_max = std::min(properties.value_max, StateLimits::strong_value_bytes);
+  return properties;
+}
+
+std::string strong_summary(const std::string& name, const BucketProperties& properties) {
+  return "bucket " + name + ": conflict=strong shards=" + std::to_string(properties.shards) +
+         " n=" + std::to_string(properties.n) + " ttl=" + std::to_string(properties.ttl_seconds) +
+         " value_max=" + std::to_string(properties.value_max);
+}
+
+void activate_strong(State& state, const CreateStrong& create) {
+  const Epoch epoch = begin(state);
+  BucketProperties properties = within_strong_limits(create.properties);
+  properties.former = 0;
+  begin_anew(state, properties);
+  StrongBucket bucket;
+  bucket.phase = StrongPhase::active;
+  bucket.since = epoch;
+  bucket.first_era = bucket.era = ++state.era;
+  bucket.shards.resize(properties.shards);
+  for (ShardPlacement& shard : bucket.shards) shard.group = bucket.era;
+  state.strong[create.name] = std::move(bucket);
+  state.buckets[create.name] = Bucket{std::move(properties), false};
+  place_shards(state, Rebalance::no);
+}
+
+Status check_creation(const State& state, const CreateStrong& create) {
+  if (const Status checked = check_bucket_name(create.name); !checked) return checked;
+  if (create.properties.conflicts != Conflicts::strong)
+    return invalid("the properties of a strong bucket must have conflict=strong");
+  if (const Status checked = check_properties(create.properties); !checked) return checked;
+  if (const Status room = check_names(state, create.name); !room) return room;
+  if (const Status era = check_era(state.era); !era) return era;
+  if (state.held.contains(create.name) || is_changing(state, create.name))
+    return refuse(ErrorCode::busy, "bucket " + create.name + " is being changed: try again later");
+  State trial = state;
+  activate_strong(trial, create);
+  return check_shard_room(trial);
+}
+
+Result<Applied> suspend_name(State& state, const CreateStrong& create) {
+  if (const StrongBucket* const known = find_strong(state, create.name)) {
+    if (known->phase != StrongPhase::active) return strong_bucket_busy(create.name, *known);
+    return refuse(ErrorCode::busy, "bucket " + create.name + " was just created: try again");
+  }
+  if (const Status checked = check_creation(state, create); !checked) return checked.error();
+  state.strong[create.name].since = begin(state);
+  fence_all(state);
+  Applied applied = untold(state, "bucket " + create.name + " is suspended");
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+}  // namespace
+
+Status check_shard_room(const State& state) {
+  const std::size_t most = most_shard_replicas(state);
+  if (most <= shard_replicas_max) return {};
+  return invalid("a node would have " + std::to_string(most) + " shard replicas; the limit is " +
+                 std::to_string(shard_replicas_max) + ": use fewer shards or more nodes");
+}
+
+Status check_not_strong(const State& state, const std::string& name) {
+  const StrongBucket* const bucket = find_strong(state, name);
+  if (bucket == nullptr) return {};
+  if (bucket->phase != StrongPhase::active) return strong_bucket_busy(name, *bucket);
+  return invalid("bucket " + name + " is strong: to empty it, drop it and create it again");
+}
+
+Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Origin& origin) {
+  const StrongBucket* const known = find_strong(state, set.name);
+  if (known == nullptr)
+    return refuse(ErrorCode::busy, "bucket " + set.name + " is not strong any more: try again");
+  if (known->phase != StrongPhase::active) return strong_bucket_busy(set.name, *known);
+  const BucketProperties present = bucket(state, set.name);
+  BucketProperties wanted = within_strong_limits(set.properties);
+  if (wanted.conflicts != present.conflicts || wanted.shards != present.shards ||
+      wanted.watch != present.watch || wanted.placement != present.placement)
+    return invalid("only n, ttl and value_max of strong bucket " + set.name +
+                   " can change: export its keys and import them into a new bucket");
+  wanted.generation = present.generation;
+  const std::string what = strong_summary(set.name, wanted);
+  if (wanted == present) return already(state, what);
+
+  State next = state;
+  begin(next);
+  if (wanted.n != present.n) fence_all(next);  // it belongs to another family of arcs from now on
+  next.buckets[set.name].properties = std::move(wanted);
+  place_shards(next, Rebalance::no);
+  if (const Status room = check_shard_room(next); !room && set.properties.n > present.n)
+    return room.error();
+  state = std::move(next);
+  Applied applied = told(state, origin, what);
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin) {
+  const StrongBucket& known = state.strong.at(name);
+  if (known.phase == StrongPhase::creating) return strong_bucket_busy(name, known);
+  const std::string what = "strong bucket " + name + " is being dropped";
+  if (known.phase == StrongPhase::dropping) return already(state, what);
+  StrongBucket& bucket = state.strong[name];
+  bucket.phase = StrongPhase::dropping;
+  bucket.since = begin(state);
+  Applied applied = told(state, origin, what);
+  complete_drops(state, origin);
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+void complete_drops(State& state, const Origin& origin) {
+  const auto is_silent = [&](const ShardPlacement& shard) {
+    return shard.sealed || has_lost_majority(state, shard);
+  };
+  std::vector<std::string> names;
+  for (const auto& [name, bucket] : state.strong)
+    if (bucket.phase == StrongPhase::dropping && std::ranges::all_of(bucket.shards, is_silent))
+      names.push_back(name);
+  for (const std::string& name : names) {
+    state.strong.edit().erase(name);
+    BucketProperties left;
+    begin_anew(state, left);
+    state.buckets[name] = Bucket{std::move(left), true};
+    told(state, origin, "bucket " + name + " was dropped");
+  }
+}
+
+Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin& origin) {
+  if (create.step == CreateStep::suspend) return suspend_name(state, create);
+  const StrongBucket* const known = find_strong(state, create.name);
+  if (known == nullptr || known->phase != StrongPhase::creating || known->since != create.since) {
+    if (create.step == CreateStep::cancel) return already(state, "that creation is over");
+    return refuse(ErrorCode::busy,
+                  "creating bucket " + create.name + " took too long and was cancelled: try again");
+  }
+  if (create.step != CreateStep::activate) {
+    begin(state);
+    if (create.step == CreateStep::confirm) return untold(state, "the suspension is durable");
+    state.strong.edit().erase(create.name);
+    return untold(state, "the creation of bucket " + create.name + " was cancelled");
+  }
+  if (const Status checked = check_creation(state, create); !checked) return checked.error();
+  activate_strong(state, create);
+  Applied applied = told(state, origin, strong_summary(create.name, bucket(state, create.name)));
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const ReportShard& report, const Origin& origin) {
+  const StrongBucket* const known = find_strong(state, report.name);
+  if (known == nullptr || report.shard >= known->shards.size())
+    return no_strong_bucket(report.name);
+  const ShardPlacement& before = known->shards[report.shard];
+  const std::string title = "shard " + std::to_string(report.shard) + " of bucket " + report.name;
+  const bool expected =
+      report.sealed ? known->phase == StrongPhase::dropping : report.wanted_at == before.wanted_at;
+  if (report.group != before.group || !expected)
+    return refuse(ErrorCode::stale_epoch, "the report about " + title + " is out of date");
+  const std::string what = title + (report.sealed ? " is sealed" : " has its wanted voters");
+  if (report.sealed ? before.sealed : before.settled) return already(state, what);
+
+  begin(state);
+  ShardPlacement& shard = state.strong[report.name].shards[report.shard];
+  if (report.sealed) {
+    shard.sealed = true;
+  } else {
+    shard.voters = shard.wanted;
+    std::ranges::sort(shard.voters);
+    shard.replicas = shard.voters;
+    shard.settled = true;
+  }
+  Applied applied = untold(state, what);
+  complete_drops(state, origin);
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const RecoverShards& recover, const Origin& origin) {
+  const StrongBucket* const known = find_strong(state, recover.name);
+  if (known == nullptr || known->shards.empty()) return no_strong_bucket(recover.name);
+  if (known->era != recover.era)
+    return refuse(ErrorCode::stale_epoch,
+                  "bucket " + recover.name + " has begun another era meanwhile: check its shards");
+  if (const Status era = check_era(state.era); !era) return era.error();
+  if (recover.survivors.empty()) return invalid("no shard is named");
+  for (const auto& [number, node] : recover.survivors) {
+    if (number >= known->shards.size())
+      return invalid("there is no shard " + std::to_string(number));
+    if (const Status checked = check_member(state, node); !checked) return checked.error();
+    if (state.members.at(node).lost) return invalid(title(state, node) + " was declared lost");
+  }
+
+  const Epoch epoch = begin(state);
+  StrongBucket& bucket = state.strong[recover.name];
+  bucket.era = bucket.recovered_era = ++state.era;
+  std::string what = "bucket " + recover.name + " was recovered by force, accepting data loss:";
+  for (const auto& [number, node] : recover.survivors) {
+    ShardPlacement& shard = bucket.shards[number];
+    shard.group = bucket.era;
+    shard.founders = shard.voters = {node};
+    shard.replicas = shard.wanted;
+    if (std::ranges::find(shard.wanted, node) == shard.wanted.end()) shard.replicas.push_back(node);
+    std::ranges::sort(shard.replicas);
+    shard.wanted_at = epoch;
+    shard.settled = false;
+    what.append(" shard ")
+        .append(std::to_string(number))
+        .append(" from ")
+        .append(title(state, node));
+  }
+  return told(state, origin, std::move(what));
+}
+
+Result<Applied> carry_out(State& state, const RaiseEra& raise, const Origin& origin) {
+  const std::string what = "eras up to " + std::to_string(raise.above) + " are used";
+  const StrongBucket* const known = find_strong(state, raise.bucket);
+  if (!raise.bucket.empty() && (known == nullptr || known->shards.empty()))
+    return no_strong_bucket(raise.bucket);
+  if (known != nullptr ? known->era > raise.above : state.era >= raise.above)
+    return already(state, what);
+  if (const Status era = check_era(std::max(state.era, raise.above)); !era) return era.error();
+  begin(state);
+  state.era = std::max(state.era, raise.above);
+  if (known != nullptr) state.strong[raise.bucket].era = ++state.era;
+  return told(state, origin, what);
+}
+
+}  // namespace ouro::cluster::apply_parts

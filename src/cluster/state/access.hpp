@@ -1,0 +1,126 @@
+// Users, roles and tokens as the metadata log stores them. src/security enforces them.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "cluster/state/shared_map.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::cluster {
+
+/// What a grant allows. The numbers are bit positions in the metadata log and never change.
+enum class Verb : std::uint8_t {
+  // On the keys of a bucket that begin with a prefix:
+  read,
+  write,
+  remove,  ///< "delete" in the API.
+  list,
+  watch,
+  lock,
+  // On a whole bucket:
+  bucket_admin,
+  // On the cluster:
+  monitor,
+  metrics,
+  cluster,
+  backup,
+  auth,
+};
+inline constexpr unsigned verb_count = 12;
+
+/// A set of verbs.
+struct Verbs {
+  constexpr Verbs() = default;
+  constexpr Verbs(Verb verb) : bits(1U << static_cast<unsigned>(verb)) {}
+  constexpr Verbs(std::initializer_list<Verb> verbs) {
+    for (const Verb verb : verbs) add(verb);
+  }
+
+  constexpr void add(Verbs others) { bits |= others.bits; }
+  constexpr bool empty() const { return bits == 0; }
+  constexpr bool has_any(Verbs others) const { return (bits & others.bits) != 0; }
+  constexpr bool has_all(Verbs others) const { return (bits & others.bits) == others.bits; }
+  constexpr bool operator==(const Verbs&) const = default;
+
+  std::uint32_t bits = 0;
+};
+
+struct Grant {
+  std::string bucket;  ///< A name, or "*" for all. Empty if all verbs are cluster-wide.
+  std::string prefix;  ///< Empty: all keys.
+  Verbs verbs;
+
+  bool operator==(const Grant&) const = default;
+};
+
+struct Role {
+  std::vector<Grant> grants;
+
+  bool operator==(const Role&) const = default;
+};
+
+struct User {
+  std::vector<std::string> roles;
+  std::uint32_t rate_limit = 0;  ///< Requests per second on each node; 0: unlimited.
+
+  bool operator==(const User&) const = default;
+};
+
+/// A bearer token without its secret. Times are microseconds since 1970.
+struct AccessToken {
+  std::string user;
+  std::string digest;  ///< SHA-256 of the token.
+  std::uint64_t created = 0;
+  std::uint64_t expires = 0;  ///< 0: never.
+  Epoch epoch = 0;            ///< At which it was issued; 0 if it was enrolled from a file.
+
+  bool operator==(const AccessToken&) const = default;
+};
+
+struct AccessLimits {
+  static constexpr std::size_t name_bytes = 64;  ///< Of users and roles.
+  static constexpr std::size_t prefix_bytes = 1024;
+  static constexpr std::size_t roles = 10'000;
+  static constexpr std::size_t users = 10'000;
+  static constexpr std::size_t tokens = 10'000;
+  static constexpr std::size_t grants_per_role = 256;
+  static constexpr std::size_t roles_per_user = 32;
+  static constexpr std::uint32_t rate_limit = 10'000'000;
+  /// All users and roles, encoded. They fit into one command, so a restore is atomic.
+  static constexpr std::size_t policy_bytes = 960 * 1024;
+  /// Tokens that were ever enrolled from a file. They and their user may exceed the other limits.
+  static constexpr std::size_t enrolled = 1000;
+};
+
+struct AccessState {
+  Epoch revision = 0;     ///< The epoch of the last change; 0: there was none.
+  SharedMap<Role> roles;  ///< Without the built-in ones.
+  SharedMap<User> users;
+  SharedMap<AccessToken> tokens;  ///< By id: 16 hexadecimal digits.
+  /// The ids of enrolled tokens, kept after their revocation so that a file cannot revive them.
+  std::vector<std::string> enrolled;
+};
+
+/// A command that changes users, roles and tokens atomically. An entry without a value is deleted.
+/// Deleting a role takes it from its users, and deleting a user revokes its tokens.
+struct ChangeAccess {
+  template <class Value>
+  using Changes = std::map<std::string, std::optional<Value>, std::less<>>;
+
+  Changes<Role> roles;
+  Changes<User> users;
+  Changes<AccessToken> tokens;  ///< The log sets AccessToken::epoch.
+  /// The tokens come from a node's admin token file. Each is added once in the cluster's life, and
+  /// its user is created if necessary and given the role admin.
+  bool enroll = false;
+  std::uint64_t expired_until = 0;  ///< Deletes the tokens that expired at or before this time.
+};
+
+}  // namespace ouro::cluster

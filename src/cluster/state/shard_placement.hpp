@@ -1,0 +1,30 @@
+// Chooses the voters of the shards of strong buckets.
+//
+// apply() calls this, so every node must compute the same result: changing the algorithm needs a
+// new feature level.
+#pragma once
+
+#include "cluster/state/state.hpp"
+
+#include <cstddef>
+#include <map>
+
+namespace ouro::cluster {
+
+enum class Rebalance : bool { no, yes };
+
+/// Gives every shard of an active bucket min(n, nodes) wanted voters among the nodes that have a
+/// seat after the running change and are not lost, in as many zones as possible. Present choices
+/// are kept, unless `rebalance` and a move evens out the replicas or the leaders by weight.
+void place_shards(State& state, Rebalance rebalance);
+
+/// The largest number of shards that want one node as a voter.
+std::size_t most_shard_replicas(const State& state);
+
+/// Whether half or more of the shard's reported voters are removed or declared lost.
+bool has_lost_majority(const State& state, const ShardPlacement& shard);
+
+/// Whether a topology change must wait for a shard that moves or a bucket that is being dropped.
+bool shards_are_moving(const State& state);
+
+}  // namespace ouro::cluster

@@ -1,0 +1,51 @@
+// The coordinator's side of a backup's reads.
+#pragma once
+
+#include "base/lane.hpp"
+#include "engine/db.hpp"
+#include "kv/backup/backup_source.hpp"
+#include "kv/flow/patience.hpp"
+#include "kv/flow/turns.hpp"
+#include "kv/replica/part.hpp"
+#include "kv/scan/page_source.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace ouro::kv {
+
+struct BucketQuery;
+struct BucketReply;
+
+/// Keeps no state between requests. Borrows its parts; for use on their loop only.
+class BackupPath final : public BackupSource {
+ public:
+  struct Parts {
+    Collaborators with;
+    PageSource& source;
+    engine::Db& db;
+    Lane& lane;
+  };
+  explicit BackupPath(Parts parts)
+      : parts_(parts), turns_(parts.with.loop.clock(), reads_at_once, waiting_max) {}
+
+  Task<Outcome<RecordPage>> read(RangeRead request) override;
+  Task<Outcome<BucketNames>> buckets(std::string cursor, Instant deadline) override;
+
+  static bool is_request(std::uint16_t kind);
+  /// Serves a peer's request for which is_request() is true.
+  Task<Message> answer(Message request, Instant deadline);
+
+ private:
+  static constexpr std::size_t reads_at_once = 8;
+  static constexpr std::size_t waiting_max = 256;
+
+  Task<Result<BucketReply>> buckets_of(NodeId node, BucketQuery query, Instant deadline);
+
+  Parts parts_;
+  Turns turns_;
+  Line line_;
+};
+
+}  // namespace ouro::kv

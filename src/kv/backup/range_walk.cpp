@@ -1,0 +1,158 @@
+#include "kv/backup/range_walk.hpp"
+
+#include "base/base64.hpp"
+#include "base/coding.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/model/targets.hpp"
+#include "kv/scan/lister.hpp"
+#include "kv/scan/merge_pages.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::size_t walk_width_max = 512;
+constexpr std::size_t walk_keys_min = 16;
+
+std::string token_bytes(ring::Token token) {
+  std::string bytes;
+  put_big64(bytes, token);
+  return bytes;
+}
+
+/// The first data key after an arc; empty for the last arc.
+std::string after_arc(ring::Arc arc, std::uint32_t arc_count) {
+  return arc + 1 < arc_count ? token_bytes(ring::first_token(arc + 1, arc_count)) : std::string();
+}
+
+/// Lowers an exclusive bound. An empty string is no bound.
+void lower_end(std::string& end, const std::string& other) {
+  if (!other.empty() && (end.empty() || other < end)) end = other;
+}
+
+/// Appends the key as a GET would show it. False if it is deleted or expired.
+Result<bool> append_shown(const MergedKey& key, RangeWalk::Output& output) {
+  const Result<DataKey> name = parse_data_key(key.data_key);
+  if (!name) return name.error();
+  std::vector<Sibling> live;
+  for (const PageValue& value : key.live) {
+    Result<Object> object = decode_record(value.value);
+    if (!object) return object.error();
+    for (Sibling& sibling : object->live) live.push_back(std::move(sibling));
+  }
+  BackupRecord record{name->key, {}};
+  for (const Sibling* const value : shown(live, output.conflicts, output.now))
+    record.values.push_back({value->content_type, value->meta, value->expires, value->value});
+  if (!record.values.empty()) append_record(output.records, record);
+  return !record.values.empty();
+}
+
+}  // namespace
+
+std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t replicas) {
+  const std::size_t r = std::min(quorum_size(bucket.r, replicas), replicas);
+  const std::size_t w = std::min(quorum_size(bucket.w, replicas), replicas);
+  return std::max(r, std::min(replicas - w + 1, quorum_size(0, replicas)));
+}
+
+bool RangeWindow::reaches(ring::Arc arc) const {
+  return end.empty() || token_bytes(ring::first_token(arc, arc_count)) < end;
+}
+
+bool RangeWindow::add(const std::vector<ring::Arc>& asked, Page page, bool from_replica) {
+  const std::size_t count = page.arcs.size();
+  if (count == 0 || count > asked.size()) return false;
+  for (std::size_t i = 0; i < count; ++i)
+    if (page.arcs[i].arc != asked[i]) return false;
+  if (count < asked.size()) lower_end(end, token_bytes(ring::first_token(asked[count], arc_count)));
+  for (ArcPage& arc : page.arcs) {
+    lower_end(end, arc.end);
+    replicas_read[arc.arc] += from_replica ? 1 : 0;
+    if (from_replica || !arc.keys.empty()) pages[arc.arc].push_back(std::move(arc));
+  }
+  return true;
+}
+
+Result<RangeWalk> RangeWalk::resume(const RangeRead& request) {
+  RangeWalk walk;
+  walk.position_ = token_bytes(request.first);
+  if (request.last + 1 != 0) walk.end_ = token_bytes(request.last + 1);
+  if (request.cursor.empty()) return walk;
+  const Result<std::string> bytes = decode_base64(request.cursor, Base64::url);
+  Reader reader(bytes ? *bytes : std::string_view());
+  walk.width_ = reader.varint_up_to(walk_width_max);
+  walk.keys_ = reader.varint_up_to(list_limit_max);
+  walk.all_values_ = reader.varint_up_to(1) == 1;
+  const std::string_view position = reader.sized();
+  const bool inside = position >= walk.position_ && (walk.end_.empty() || position < walk.end_);
+  if (!reader.finished() || walk.width_ == 0 || walk.keys_ == 0 || !inside ||
+      position.size() < sizeof(ring::Token))
+    return Error{ErrorCode::invalid_argument, "the cursor does not belong to this token range"};
+  walk.position_ = position;
+  return walk;
+}
+
+std::string RangeWalk::cursor() const {
+  if (done_) return {};
+  std::string bytes;
+  put_varint(bytes, width_);
+  put_varint(bytes, keys_);
+  put_varint(bytes, all_values_ ? 1 : 0);
+  put_sized(bytes, position_);
+  return encode_base64(bytes, Base64::url);
+}
+
+ring::Token RangeWalk::token() const { return load_big64(position_.data()); }
+
+RangeWindow RangeWalk::next_window(std::uint32_t arc_count) const {
+  RangeWindow window{{}, arc_count, end_};
+  for (ring::Arc arc = ring::arc_of(token(), arc_count);
+       arc < arc_count && window.arcs.size() < width_ && window.reaches(arc); ++arc)
+    window.arcs.push_back(arc);
+  lower_end(window.end, after_arc(window.arcs.back(), arc_count));
+  return window;
+}
+
+Status RangeWalk::advance(RangeWindow window, Output& output) {
+  std::string planned_end = end_;
+  lower_end(planned_end, after_arc(window.arcs.back(), window.arc_count));
+  const bool had_all_values = std::exchange(all_values_, false);
+  const auto lacks_bytes = [](const PageValue& value) { return value.value.empty(); };
+  std::size_t arcs = 0, keys = 0;
+  for (const ring::Arc arc : window.arcs) {
+    if (!window.reaches(arc)) break;
+    ++arcs;
+    for (const MergedKey& key : merge_pages(std::move(window.pages[arc]), false).keys) {
+      if (!window.end.empty() && key.data_key >= window.end) break;
+      all_values_ = std::ranges::any_of(key.live, lacks_bytes);
+      if (all_values_ && had_all_values)
+        return Error{ErrorCode::corruption, "a node left a value out of its response"};
+      if (all_values_ || output.keys_left == 0 || output.records.size() >= record_page_size) {
+        window.end = key.data_key;
+        break;
+      }
+      const Result<bool> appended = append_shown(key, output);
+      if (!appended) return appended.error();
+      output.keys_left -= *appended ? 1 : 0;
+      ++keys;
+    }
+  }
+  // Size the next step so that little is read beyond the point where some response stops.
+  if (!all_values_) {
+    const bool whole = window.end == planned_end;
+    width_ = std::min(whole ? 4 * width_ : arcs + (keys >= keys_ ? arcs : 0), walk_width_max);
+    if (!whole) keys_ = std::clamp(keys + keys / 2, walk_keys_min, list_limit_max);
+  }
+  move_to(std::move(window.end));
+  return {};
+}
+
+void RangeWalk::move_to(std::string position) {
+  done_ = position == end_;
+  if (!done_) position_ = std::move(position);
+}
+
+}  // namespace ouro::kv

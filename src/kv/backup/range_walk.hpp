@@ -1,0 +1,77 @@
+// The decisions of a backup's range read. Pure code.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "kv/backup/backup_source.hpp"
+#include "kv/scan/page.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace ouro::kv {
+
+/// How many of `replicas` must respond: the bucket's read quorum, raised to a majority if that is
+/// needed to overlap its write quorum.
+std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t replicas);
+
+/// What the nodes returned for a few consecutive arcs.
+struct RangeWindow {
+  std::vector<ring::Arc> arcs;
+  std::uint32_t arc_count = 0;
+  std::string end;  ///< Every response is complete before this data key. Empty: no bound.
+  std::map<ring::Arc, std::vector<ArcPage>> pages{};
+  std::map<ring::Arc, std::size_t> replicas_read{};
+
+  /// Whether some of the arc lies before `end`.
+  bool reaches(ring::Arc arc) const;
+  /// Adds a response, and lowers `end` if it stops early. False if it does not fit `asked`.
+  bool add(const std::vector<ring::Arc>& asked, Page page, bool from_replica);
+};
+
+/// The position of a range read, and the size of its next step. It travels in the cursor.
+class RangeWalk {
+ public:
+  /// Error invalid_argument for a cursor that this class did not write.
+  static Result<RangeWalk> resume(const RangeRead& request);
+
+  bool done() const { return done_; }
+  /// The next data key to read.
+  const std::string& position() const { return position_; }
+  /// The most keys that one node should return in the next step.
+  std::size_t keys() const { return keys_; }
+  /// Whether every node must return values, not just one replica of each arc.
+  bool all_values() const { return all_values_; }
+  /// Empty once the walk is done.
+  std::string cursor() const;
+  ring::Token token() const;
+
+  RangeWindow next_window(std::uint32_t arc_count) const;
+
+  struct Output {
+    cluster::Conflicts conflicts = cluster::Conflicts::siblings;
+    WallTime now = 0;
+    std::size_t keys_left = 0;
+    std::string records{};
+  };
+  /// Merges the window into records and moves behind them. It stops at a key whose value no
+  /// response included, and the next step then asks all nodes for values. Error corruption.
+  Status advance(RangeWindow window, Output& output);
+
+ private:
+  void move_to(std::string position);
+
+  std::string position_;
+  std::string end_;  // of the range; empty: the end of the ring
+  std::size_t width_ = 8;
+  std::size_t keys_ = 1024;
+  bool all_values_ = false;
+  bool done_ = false;
+};
+
+/// A page takes no further key once it has this many bytes.
+constexpr std::size_t record_page_size = std::size_t{4} << 20;
+
+}  // namespace ouro::kv

@@ -1,0 +1,104 @@
+#include "node/node_access.hpp"
+
+#include "api/access/access_json.hpp"
+#include "api/http/audit_record.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
+#include "node/control.hpp"
+#include "runtime/reply.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <charconv>
+#include <chrono>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration audit_flush_timeout = std::chrono::seconds(2);
+constexpr Duration audit_flush_poll = std::chrono::milliseconds(2);
+
+security::AccessSettings with_audit_directory(const NodeConfig& config) {
+  security::AccessSettings settings = config.access;
+  if (settings.audit_directory.empty()) settings.audit_directory = config.directory + "/audit";
+  return settings;
+}
+
+Task<Status> catch_up_on_control(Control& control, Instant deadline) {
+  co_return co_await control.metadata().catch_up(deadline);
+}
+
+security::AccessKeeper::Parts keeper_parts(const NodeAccess::Parts& parts,
+                                           security::AccessControl& access) {
+  const auto catch_up = [&world = parts.world, &control = parts.control](Instant deadline) {
+    return on_executor(world.control().executor(), catch_up_on_control(control, deadline));
+  };
+  const auto warn = [](const std::string& why) {
+    spdlog::warn("msg=\"access control needs attention\" why={:?}", why);
+  };
+  const auto enrolled = [&access, &loop = parts.loop](const std::string& what) {
+    spdlog::info("msg=\"the admin token was enrolled\" what={:?}", what);
+    api::AuditRecord record{api::AuditRecord::Event::change, "ok"};
+    record.detail = what;
+    api::write_audit(access, loop.clock().wall(), nullptr, record);
+  };
+  return {access,
+          parts.administration,
+          parts.loop,
+          parts.self,
+          *parts.storage.meta,
+          system_table,
+          catch_up,
+          warn,
+          enrolled};
+}
+
+}  // namespace
+
+NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
+    : loop_(parts.loop),
+      audit_lane_(parts.world.make_lane("audit")),
+      control_({parts.administration, parts.self, parts.world.files(), *audit_lane_},
+               with_audit_directory(config)),
+      keeper_(keeper_parts(parts, control_)) {}
+
+NodeAccess::~NodeAccess() { audit_lane_.reset(); }
+
+void NodeAccess::provide(api::NodeDocuments& documents) {
+  documents.provide("auth", [this](const api::DocumentRequest& request) {
+    return status(request.parameter("revision"));
+  });
+}
+
+Task<std::string> NodeAccess::status(std::string awaited_revision) {
+  Epoch awaited = control_.state()->access.revision;
+  std::from_chars(awaited_revision.data(), awaited_revision.data() + awaited_revision.size(),
+                  awaited);
+  const Instant deadline = loop_.clock().now() + api::NodeDocuments::peer_time * 3 / 4;
+  const Epoch revision = co_await keeper_.reach(awaited, deadline);
+  co_return api::access_status_json(control_, revision, loop_.clock().now());
+}
+
+Task<Status> NodeAccess::start() { return on_executor(loop_.executor(), start_here()); }
+
+Task<Status> NodeAccess::start_here() {
+  const Status started = keeper_.start();
+  if (started) co_await keeper_.settle();
+  co_return started;
+}
+
+Task<void> NodeAccess::change(security::AccessSettings settings) {
+  return on_executor(loop_.executor(), keeper_.configure(std::move(settings)));
+}
+
+Task<void> NodeAccess::close() { return on_executor(loop_.executor(), close_here()); }
+
+Task<void> NodeAccess::close_here() {
+  co_await keeper_.close();
+  Clock& clock = loop_.clock();
+  const Instant deadline = clock.now() + audit_flush_timeout;
+  while ((control_.change_log.busy() || control_.access_log.busy()) && clock.now() < deadline)
+    co_await sleep_until(clock, clock.now() + audit_flush_poll);
+}
+
+}  // namespace ouro::node

@@ -1,0 +1,16 @@
+// Turns the state of a node's shard replicas into findings for `ouro doctor`. Pure.
+#pragma once
+
+#include "api/http/node_fault.hpp"
+#include "strong/report.hpp"
+
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// At most one fault of each kind, which names one shard and counts the others. `problem` says why
+/// the `strong` database is not in order, if it is not.
+std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std::string& problem);
+
+}  // namespace ouro::node

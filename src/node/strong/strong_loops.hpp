@@ -1,0 +1,70 @@
+// What each data loop has for strong buckets.
+#pragma once
+
+#include "engine/maintenance.hpp"
+#include "runtime/peers.hpp"
+#include "runtime/world.hpp"
+#include "strong/report.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
+
+namespace ouro::cluster {
+class Administration;
+class Metadata;
+}  // namespace ouro::cluster
+
+namespace ouro::strong {
+class Admin;
+class Host;
+struct HostStorage;
+class Service;
+}  // namespace ouro::strong
+
+namespace ouro::node {
+
+/// Built on the control loop. It does nothing until a request comes or storage is attached. The
+/// accessors' results belong to their loop; all other methods may be called on any loop.
+class StrongLoops {
+ public:
+  /// All references outlive it.
+  struct Parts {
+    World& world;
+    const cluster::Metadata& metadata;
+    cluster::Administration& administration;
+    NodeId self;
+    Lane& read_lane;
+    std::size_t log_bytes;
+    std::function<Task<Status>()> quiesce;  ///< See strong::Quiesce.
+    std::function<void()> rolled_back;      ///< Called on a data loop.
+  };
+  explicit StrongLoops(const Parts& parts);
+  ~StrongLoops();
+
+  PeerHandler& peer_handler(std::size_t loop);
+  strong::Service& service(std::size_t loop);
+  strong::Admin& admin(std::size_t loop);
+
+  // These take effect on each loop soon, in the order of the calls.
+  void attach(const strong::HostStorage& storage);
+  void detach();
+  void refresh();
+
+  /// See strong::ReplicaSet::discard().
+  Task<bool> discard(engine::Damage damage);
+  /// Hands the leaderships over, and waits for that until `deadline` on `clock`.
+  Task<void> retire(Clock& clock, Instant deadline);
+  Task<void> close();
+  strong::Report report() const;
+
+ private:
+  struct PerLoop;
+  void on_each_host(const std::function<void(strong::Host&)>& action);
+
+  std::vector<std::unique_ptr<strong::Host>> hosts_;
+  std::vector<std::unique_ptr<PerLoop>> loops_;
+};
+
+}  // namespace ouro::node

@@ -1,0 +1,273 @@
+#include "node/strong/strong_supervisor.hpp"
+
+#include "kv/flow/on_lane.hpp"
+#include "kv/repair/refill.hpp"
+#include "kv/storage/tables.hpp"
+#include "node/strong/shard_faults.hpp"
+#include "strong/host/host_context.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration strong_look_interval = std::chrono::milliseconds(500);
+constexpr Duration strong_metadata_time = std::chrono::seconds(2);
+constexpr Duration strong_hand_over_time = std::chrono::milliseconds(1500);
+/// Lets a write that has passed its check of the view reach the engine's queue.
+constexpr Duration accepted_write_time = std::chrono::milliseconds(50);
+/// More eras than a cluster is expected to issue between a backup and its restore.
+constexpr cluster::Era eras_after_backup = 1024;
+
+}  // namespace
+
+StrongSupervisor::StrongSupervisor(Parts parts)
+    : parts_(parts),
+      directory_(parts.config.directory + "/strong"),
+      loops_(
+          {parts.world, parts.metadata, parts.administration, parts.self, *parts.storage.read_lanes,
+           plan_strong_memory(parts.config.memory_bytes).logs,
+           [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
+           [this] { asio::post(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
+      timer_(parts.world.control().clock().make_timer()),
+      nursery_(parts.world.control().executor(), parts.world.control().clock()) {
+  parts_.storage.strong_database = [this] { return database_.db(); };
+}
+
+Status StrongSupervisor::start() {
+  const Result<DiskTrust> trust = read_disk_trust(*parts_.storage.meta);
+  if (!trust) return trust.error();
+  trust_ = *trust;
+  has_directory_ = parts_.storage.files->exists(directory_);
+  started_ = true;
+  wake();
+  return {};
+}
+
+bool StrongSupervisor::needs_database() const {
+  const auto is_here = [this](const cluster::ShardPlacement& shard) {
+    return std::ranges::binary_search(shard.replicas, parts_.self);
+  };
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  return has_directory_ || std::ranges::any_of(view->parts().strong, [&](const auto& bucket) {
+           return std::ranges::any_of(bucket.second.shards, is_here);
+         });
+}
+
+bool StrongSupervisor::has_work() const {
+  return rolled_back_ || trust_.doubt != DiskDoubt::none || needs_database();
+}
+
+void StrongSupervisor::wake() {
+  if (!started_ || closing_) return;
+  const unsigned rollbacks = parts_.metadata.group().status().rollbacks;
+  if (std::exchange(rollbacks_, rollbacks) != rollbacks) return note_rollback();
+  if (attached_) return loops_.refresh();
+  woken_ = true;
+  timer_->wake();
+  if (has_work() && !std::exchange(running_, true)) nursery_.spawn(run());
+}
+
+void StrongSupervisor::note_rollback() {
+  rolled_back_ = true;
+  if (std::exchange(attached_, false)) loops_.detach();
+  wake();
+}
+
+Task<void> StrongSupervisor::run() {
+  Clock& clock = parts_.world.control().clock();
+  while (!closing_ && has_work()) {
+    // The metadata does not change on a node whose log has just been found to be rolled back.
+    if (parts_.metadata.group().status().rollbacks != rollbacks_) wake();
+    woken_ = false;
+    const Status done = co_await step();
+    if (!done && !closing_ && problem_.empty() && needs_database())
+      spdlog::warn("msg=\"the shard replicas of this node are not in order\" cause={:?}",
+                   done.error().message);
+    problem_ = done ? std::string() : done.error().message;
+    if (!closing_ && (!done || !woken_))
+      co_await timer_->wait_until(clock.now() + strong_look_interval);
+  }
+  running_ = false;
+}
+
+Task<Status> StrongSupervisor::step() {
+  if (rolled_back_ || trust_.doubt != DiskDoubt::none) {
+    const Status resolved = co_await resolve_doubt();
+    if (!resolved) co_return resolved;
+  }
+  if (closing_ || !needs_database()) co_return Status();
+  if (database_.db() == nullptr) {
+    const Status opened = co_await open_database();
+    if (!opened) co_return opened;
+  }
+  if (!attached_) co_return co_await attach();
+  co_return co_await repair_files();
+}
+
+Task<Status> StrongSupervisor::save(DiskTrust trust) {
+  auto work = [&meta = *parts_.storage.meta, trust] { return write_disk_trust(meta, trust); };
+  auto saving = kv::on_lane<void>(*parts_.storage.plan_lane, std::move(work));
+  const Status saved = co_await std::move(saving);
+  if (saved) trust_ = trust;
+  co_return saved;
+}
+
+// The marks of founded groups may be lost too. Only a current view says which groups exist.
+Task<Status> StrongSupervisor::resolve_doubt() {
+  Loop& loop = parts_.world.control();
+  DiskTrust trust = trust_;
+  if (trust.doubt == DiskDoubt::none) {
+    trust.doubt = DiskDoubt::rolled_back;
+    const Status saved = co_await save(trust);
+    if (!saved) co_return saved;
+  }
+  rolled_back_ = false;
+  const Instant deadline = loop.clock().now() + strong_metadata_time;
+  const Status current = co_await parts_.metadata.catch_up(deadline);
+  if (!current)
+    co_return Error{ErrorCode::timeout,
+                    "its disk was rolled back, restored or repaired, and its replicas wait until "
+                    "the cluster metadata has a leader"};
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  trust.founded_up_to = state->era;
+  if (trust.doubt == DiskDoubt::restored && state->era != 0) {
+    cluster::CommandBody raise =
+        cluster::RaiseEra{std::min(state->era + eras_after_backup, cluster::era_max - 1)};
+    auto raising = parts_.administration.carry_out(std::move(raise), "a restored node", deadline);
+    const Result<cluster::Applied> raised = co_await std::move(raising);
+    if (!raised) co_return raised.error();
+  }
+  trust.identity.promises = loop.random().next();
+  trust.doubt = DiskDoubt::none;
+  co_return co_await save(trust);
+}
+
+Task<Status> StrongSupervisor::open_database() {
+  Loop& loop = parts_.world.control();
+  const NodeConfig& config = parts_.config;
+  const StrongMemory memory = plan_strong_memory(config.memory_bytes);
+  const StrongDatabase::Options options{directory_, loop.random().next(), memory.engine,
+                                        config.memtable_bytes};
+  database_.prepare(parts_.world);
+  has_directory_ = true;
+  auto work = [&database = database_, &files = *parts_.storage.files, &data = *parts_.storage.data,
+               options, lent = memory.engine + memory.logs] {
+    engine::maintenance(data).lend_memory(lent);
+    return database.open(files, options);
+  };
+  auto opening = kv::on_lane<void>(database_.upkeep_lane(), std::move(work));
+  const Status opened = co_await std::move(opening);
+  if (!opened || closing_) co_return opened;
+  reclaimer_.emplace(SpaceReclaimer::Parts{*database_.db(), *parts_.storage.upkeep_lane, loop,
+                                           std::min(config.memtable_bytes, memory.engine / 8),
+                                           false});
+  reclaimer_->start();
+  parts_.opened(*database_.db());
+  co_return Status();
+}
+
+// A repair, by this node or by an operator, may have dropped any row or entry.
+Task<Status> StrongSupervisor::attach() {
+  auto work = [&files = *parts_.storage.files, directory = directory_] {
+    return kv::hash_of_lost(files, directory);
+  };
+  auto hashing = kv::on_lane<std::uint64_t>(database_.upkeep_lane(), std::move(work));
+  const Result<std::uint64_t> repairs = co_await std::move(hashing);
+  if (!repairs) co_return repairs.error();
+  if (*repairs != 0 && *repairs != trust_.repairs) {
+    DiskTrust trust = trust_;
+    trust.identity.content = parts_.world.control().random().next();
+    trust.repairs = *repairs;
+    const Status saved = co_await save(trust);
+    if (!saved) co_return saved;
+  }
+  if (closing_ || rolled_back_) co_return Status();
+  attached_ = true;
+  loops_.attach({{database_.db(), parts_.storage.meta.get(), system_table, trust_.identity,
+                  trust_.founded_up_to},
+                 &database_.upkeep_lane()});
+  co_return Status();
+}
+
+// The replicas in the lost range forget first, so that none of them serves what the quarantine
+// leaves.
+Task<Status> StrongSupervisor::repair_files() {
+  engine::Maintenance& maintenance = engine::maintenance(*database_.db());
+  const engine::Health health = maintenance.health();
+  if (health.damaged.empty()) {
+    damage_.reset();
+    co_return Status();
+  }
+  const engine::DamagedFile& file = health.damaged.front();
+  if (!damage_ || damage_->file != file.number) {
+    auto assess = [&maintenance, number = file.number] { return maintenance.assess(number); };
+    auto assessing = kv::on_lane<engine::Damage>(database_.upkeep_lane(), assess);
+    Result<engine::Damage> damage = co_await std::move(assessing);
+    if (!damage && damage.error().code == ErrorCode::not_found) co_return Status();
+    if (!damage) co_return damage.error();
+    damage_ = std::move(*damage);
+  }
+  if (damage_->lost) {
+    const bool discarded = co_await loops_.discard(*damage_);
+    if (!discarded) co_return Status();
+  }
+  auto replace = [&maintenance, damage = *damage_] {
+    return maintenance.quarantine(damage, false);
+  };
+  auto replacing = kv::on_lane<void>(database_.upkeep_lane(), std::move(replace));
+  const Status replaced = co_await std::move(replacing);
+  if (replaced)
+    spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,
+                 damage_->lost.has_value());
+  if (replaced || replaced.error().code == ErrorCode::corruption) damage_.reset();
+  co_return replaced;
+}
+
+Task<Status> StrongSupervisor::quiesce() {
+  wake();
+  if (!started_ || rolled_back_ || trust_.doubt != DiskDoubt::none)
+    co_return Error{ErrorCode::busy, "it is recovering from a restore or a repair"};
+  Clock& clock = parts_.world.control().clock();
+  co_await sleep_until(clock, clock.now() + accepted_write_time);
+  // Commits become visible in order. No hint has a key of one byte.
+  auto work = [&data = *parts_.storage.data]() -> Status {
+    engine::Batch batch;
+    batch.remove(kv::hints_table, "-");
+    const auto written = data.commit_sync(std::move(batch), engine::Durability::memory);
+    return written ? Status() : Status(written.error());
+  };
+  auto draining = kv::on_lane<void>(*parts_.storage.list_lane, work);
+  co_return co_await std::move(draining);
+}
+
+Task<void> StrongSupervisor::retire() {
+  if (engine::Db* const db = database_.db()) engine::maintenance(*db).stop_resuming();
+  Clock& clock = parts_.world.control().clock();
+  if (attached_) co_await loops_.retire(clock, clock.now() + strong_hand_over_time);
+}
+
+Task<void> StrongSupervisor::close() {
+  closing_ = true;
+  timer_->wake();
+  if (engine::Db* const db = database_.db()) engine::maintenance(*db).stop_resuming();
+  co_await nursery_.close();
+  if (reclaimer_) co_await reclaimer_->close();
+  co_await loops_.close();
+}
+
+strong::Report StrongSupervisor::report() const {
+  strong::Report report = loops_.report();
+  report.database = database_.db();
+  return report;
+}
+
+std::vector<api::NodeFault> StrongSupervisor::faults() const {
+  if (!has_directory_ && problem_.empty()) return {};
+  return shard_faults(loops_.report(), needs_database() ? problem_ : std::string());
+}
+
+}  // namespace ouro::node

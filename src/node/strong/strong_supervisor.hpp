@@ -1,0 +1,84 @@
+// Opens the `strong` database when a node first needs it, decides whether its replicas can be
+// trusted, and keeps it intact.
+#pragma once
+
+#include "api/http/node_fault.hpp"
+#include "cluster/administration.hpp"
+#include "cluster/replicated_metadata.hpp"
+#include "node/storage.hpp"
+#include "node/strong/disk_trust.hpp"
+#include "node/strong/strong_database.hpp"
+#include "node/strong/strong_loops.hpp"
+#include "node/upkeep/space_reclaimer.hpp"
+#include "runtime/nursery.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// For use on the control loop, unless noted. It has no timer until there is something to do.
+class StrongSupervisor {
+ public:
+  /// All references outlive it.
+  struct Parts {
+    World& world;
+    Storage& storage;
+    const NodeConfig& config;
+    cluster::ReplicatedMetadata& metadata;
+    cluster::Administration& administration;
+    NodeId self;
+    std::function<void(engine::Db&)> opened;  ///< Called once, when the database is open.
+  };
+  explicit StrongSupervisor(Parts parts);
+
+  StrongLoops& loops() { return loops_; }
+  /// Call once the data loops answer their peers.
+  Status start();
+  /// Call after every change of the metadata.
+  void wake();
+  /// The node is about to shut down: other nodes take its leaderships over.
+  Task<void> retire();
+  Task<void> close();
+
+  /// See StrongDatabase::shut(). Call before the other databases are destroyed.
+  void shut() { database_.shut(); }
+
+  /// Any thread.
+  strong::Report report() const;
+  /// For `ouro doctor`.
+  std::vector<api::NodeFault> faults() const;
+
+ private:
+  bool has_work() const;
+  bool needs_database() const;
+  void note_rollback();
+  Task<void> run();
+  Task<Status> step();
+  Task<Status> resolve_doubt();
+  Task<Status> open_database();
+  Task<Status> attach();
+  Task<Status> save(DiskTrust trust);
+  Task<Status> repair_files();
+  Task<Status> quiesce();
+
+  Parts parts_;
+  StrongDatabase database_;
+  const std::string directory_;
+  StrongLoops loops_;
+  DiskTrust trust_;  // as on disk
+  std::optional<SpaceReclaimer> reclaimer_;
+  std::optional<engine::Damage> damage_;  // that the hosts are discarding
+  std::string problem_;                   // why the last step failed
+  unsigned rollbacks_ = 0;                // of the metadata group, as far as they are noted
+  bool rolled_back_ = false;              // and that is not in `trust_` yet
+  bool has_directory_ = false;
+  bool started_ = false, running_ = false, attached_ = false, woken_ = false, closing_ = false;
+  std::unique_ptr<Timer> timer_;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

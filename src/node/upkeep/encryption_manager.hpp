@@ -1,0 +1,59 @@
+// Reports a node's encryption at rest, reloads its master keys, and rewrites outdated files.
+#pragma once
+
+#include "api/monitoring/documents/encryption_json.hpp"
+#include "node/storage.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+struct NodeFile;
+
+/// For use on its loop only. Borrows `loop` and `storage`.
+class EncryptionManager {
+ public:
+  EncryptionManager(Loop& loop, const Storage& storage, const NodeConfig& config);
+
+  void start();
+  /// Waits for the file that is being rewritten, and for reloads.
+  Task<void> close();
+
+  /// As of the latest scan of the directory.
+  const api::EncryptionStatus& status() const { return status_; }
+  /// Scans the directory again. If that would take long, only starts the scan.
+  Task<void> refresh();
+
+  /// Loads the master keys again. After an error the node keeps its keys.
+  Task<Status> reload_keys();
+  /// Reloads the keys and rewrites every file that is not under the active key, in the background.
+  /// Does nothing while a rewrite is running.
+  void start_rewrite();
+
+ private:
+  Task<void> run();
+  Task<void> refresh_later();
+  Duration scan_interval() const;
+  /// Updates the status, and returns the files that are not under the active key.
+  Task<Result<std::vector<NodeFile>>> scan();
+  Task<Status> rewrite_all();
+  Task<Status> rewrite_each(std::vector<NodeFile> files);
+
+  Loop& loop_;
+  const Storage& storage_;
+  const std::string directory_;
+  const MasterKeyLoader load_keys_;
+  api::EncryptionStatus status_;
+  std::size_t files_scanned_ = 0;
+  unsigned requests_ = 0;  // refreshes and reloads in progress
+  std::unique_ptr<Timer> timer_;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::node

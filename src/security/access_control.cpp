@@ -1,0 +1,60 @@
+#include "security/access_control.hpp"
+
+#include <utility>
+
+namespace ouro::security {
+
+AccessControl::AccessControl(Parts parts, AccessSettings settings)
+    : change_log(parts.files, parts.audit_lane, {settings.audit_directory, "changes", true}),
+      access_log(parts.files, parts.audit_lane, {settings.audit_directory, "access", false}),
+      parts_(parts) {
+  configure(std::move(settings));
+}
+
+void AccessControl::configure(AccessSettings settings) {
+  const auto shared = std::make_shared<const AccessSettings>(std::move(settings));
+  settings_.publish(shared);
+  change_log.set_limit(shared->audit_bytes_max / 4);
+  access_log.set_limit(shared->audit_bytes_max / 4 * 3);
+  audits_data_ = !shared->audit_buckets.empty();
+  max_staleness_ = shared->max_staleness;
+  mode_ = shared->mode;
+}
+
+std::string AccessControl::node_name() const {
+  const std::shared_ptr<const cluster::State> now = state();
+  const cluster::Member* const self = cluster::member(*now, parts_.self);
+  return self != nullptr ? self->name : std::string();
+}
+
+Freshness AccessControl::freshness(Instant now) const {
+  if (!loaded()) return Freshness::loading;
+  const Duration bound = max_staleness_.load();
+  return bound != Duration() && confirmed_at() < now - bound ? Freshness::stale
+                                                             : Freshness::current;
+}
+
+void AccessControl::request_confirmation() {
+  if (!requested_.exchange(true) && wake_) wake_();
+}
+
+void AccessControl::confirm(Instant as_of) {
+  loaded_ = true;
+  confirmed_at_ = as_of;
+}
+
+std::shared_ptr<RateLimiter> AccessControl::limiter_for(const std::string& user,
+                                                        std::uint32_t per_second) {
+  const std::lock_guard lock(limiters_mutex_);
+  if (limiters_.size() >= 2 * cluster::AccessLimits::users) {
+    const std::shared_ptr<const cluster::State> now = state();
+    std::erase_if(limiters_,
+                  [&](const auto& entry) { return !now->access.users.contains(entry.first); });
+  }
+  std::shared_ptr<RateLimiter>& limiter = limiters_[user];
+  if (limiter == nullptr || limiter->per_second() != per_second)
+    limiter = std::make_shared<RateLimiter>(per_second);
+  return limiter;
+}
+
+}  // namespace ouro::security

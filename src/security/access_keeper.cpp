@@ -1,0 +1,233 @@
+#include "security/access_keeper.hpp"
+
+#include "base/coding.hpp"
+#include "cluster/state/access_rules.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/reply.hpp"
+#include "security/token.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::security {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::string_view revision_key = "access_revision";
+constexpr std::uint8_t revision_format = 1;
+constexpr Duration keeper_tick = 250ms;
+constexpr Duration keeper_idle_tick = 10s;
+constexpr Duration keeper_poll = 2ms;
+constexpr Duration leader_timeout = 1s;
+constexpr Duration enrollment_timeout = 3s;
+constexpr Duration confirmation_interval_max = 5s;
+
+}  // namespace
+
+AccessKeeper::AccessKeeper(Parts parts)
+    : parts_(std::move(parts)),
+      clock_(parts_.loop.clock()),
+      timer_(clock_.make_timer()),
+      store_timer_(clock_.make_timer()),
+      nursery_(parts_.loop.executor(), clock_) {
+  parts_.control.on_request([executor = parts_.loop.executor(), timer = std::weak_ptr(timer_)] {
+    asio::post(executor, [timer] {
+      if (const auto alive = timer.lock()) alive->wake();
+    });
+  });
+}
+
+Status AccessKeeper::start() {
+  const auto record = parts_.meta.get(parts_.table, revision_key);
+  if (!record) return record.error();
+  if (*record) {
+    Reader reader((*record)->view());
+    const bool known = reader.fixed<std::uint8_t>() == revision_format;
+    stored_ = reader.fixed<Epoch>();
+    // Then only the leader can say whether the grants on this disk are the newest.
+    if (!known || !reader.finished()) stored_ = ~Epoch{0};
+  }
+  nursery_.spawn(keep_current());
+  nursery_.spawn(keep_stored());
+  return {};
+}
+
+Task<void> AccessKeeper::settle() {
+  const Instant deadline = clock_.now() + leader_timeout + enrollment_timeout;
+  while (parts_.control.mode() != AuthMode::off && !settled_ && !closing_ &&
+         clock_.now() < deadline)
+    co_await sleep_until(clock_, clock_.now() + keeper_poll);
+}
+
+Task<void> AccessKeeper::configure(AccessSettings settings) {
+  const AccessSettings before = *parts_.control.settings();
+  const bool enabled = settings.mode != AuthMode::off;
+  const bool begins = enabled && before.mode == AuthMode::off;
+  const bool new_token = settings.admin_token != before.admin_token;
+  if (begins || (enabled && settings.max_staleness != before.max_staleness)) {
+    co_await confirm();
+    next_confirmation_ = clock_.now();
+  }
+  parts_.control.configure(std::move(settings));
+  if (!begins && !new_token) co_return;
+  next_enrollment_ = clock_.now();
+  settled_ = false;
+  timer_->wake();
+  store_timer_->wake();
+  co_await settle();
+}
+
+Task<void> AccessKeeper::close() {
+  closing_ = true;
+  timer_->wake();
+  store_timer_->wake();
+  co_await nursery_.close();
+}
+
+Duration AccessKeeper::confirmation_interval() const {
+  const Duration bound = parts_.control.settings()->max_staleness;
+  if (!confirmed_) return keeper_tick;
+  return bound == Duration() ? confirmation_interval_max
+                             : std::min(bound / 4, confirmation_interval_max);
+}
+
+Task<void> AccessKeeper::keep_current() {
+  bool requested = false;
+  while (!closing_) {
+    const bool enabled = parts_.control.mode() != AuthMode::off;
+    if (requested || (enabled && clock_.now() >= next_confirmation_)) co_await confirm();
+    if (enabled && clock_.now() >= next_enrollment_) {
+      co_await enroll();
+      settled_ = true;
+    }
+    co_await delete_expired();
+    requested = parts_.control.take_request();
+    if (requested || closing_) continue;
+    const bool idle = parts_.control.mode() == AuthMode::off;
+    const Instant due = clock_.now() + (idle ? keeper_idle_tick : keeper_tick);
+    co_await timer_->wait_until(due);
+    requested = parts_.control.take_request();
+  }
+}
+
+Task<void> AccessKeeper::confirm() {
+  const Instant began = clock_.now();
+  const Status caught_up = co_await parts_.catch_up(began + leader_timeout);
+  if (caught_up) {
+    // Offline recovery may have replaced the log with an older one. The leader's is the truth.
+    if (!confirmed_ && stored_ > parts_.control.state()->access.revision) stored_ = 0;
+    confirmed_ = true;
+    parts_.control.confirm(std::max(began, parts_.control.confirmed_at()));
+    next_confirmation_ = began + confirmation_interval();
+  } else if (!confirmed_) {
+    const raft::GroupStatus group = co_await parts_.administration.group();
+    parts_.control.set_loaded(may_trust_disk(group));
+  }
+}
+
+// A node that starts while it is cut off serves with its last grants, unless it has evidence that
+// there are newer ones.
+bool AccessKeeper::may_trust_disk(const raft::GroupStatus& group) const {
+  const std::shared_ptr<const cluster::State> state = parts_.control.state();
+  if (state->access.revision < stored_ || !state->members.contains(parts_.self)) return false;
+  if (group.forgot || group.applied < group.commit) return false;
+  const std::shared_ptr<const cluster::LivenessView> liveness = parts_.administration.liveness();
+  return std::ranges::none_of(liveness->members, [&](const cluster::MemberLiveness& member) {
+    return member.state == cluster::swim::State::alive && member.epoch > state->epoch;
+  });
+}
+
+Task<void> AccessKeeper::enroll() {
+  next_enrollment_ = clock_.now() + leader_timeout;
+  const std::string text = parts_.control.settings()->admin_token;
+  const std::optional<TokenParts> token = parse_token(text);
+  const std::shared_ptr<const cluster::State> state = parts_.control.state();
+  if (state->feature_level < 2) {
+    warn_once(
+        "users and tokens need feature level 2: once all nodes run this version, run ouro cluster "
+        "feature-level 2 against a node on which auth is not required");
+    co_return;
+  }
+  if (!token) co_return;
+  const std::string id(token->id);
+  if (std::ranges::find(state->access.enrolled, id) != state->access.enrolled.end()) {
+    if (!state->access.tokens.contains(id))
+      warn_once("the token in admin_token_file was revoked and stays invalid");
+    co_return;
+  }
+  cluster::ChangeAccess change;
+  change.enroll = true;
+  change.tokens[id] = cluster::AccessToken{std::string(cluster::admin_name),
+                                           secure_digest(token->stem), clock_.wall(), 0, 0};
+  Task<Result<cluster::Applied>> proposed = parts_.administration.carry_out(
+      std::move(change), "admin_token_file", clock_.now() + enrollment_timeout);
+  const Result<cluster::Applied> applied = co_await std::move(proposed);
+  if (!applied) warn_once("cannot enroll the admin token yet: " + applied.error().message);
+  if (applied && applied->changed) parts_.enrolled(applied->what);
+}
+
+// Every node refuses an expired token by its own clock. Deleting it makes that final, whatever the
+// clocks do later.
+Task<void> AccessKeeper::delete_expired() {
+  const std::shared_ptr<const cluster::State> state = parts_.control.state();
+  const WallTime now = clock_.wall();
+  const bool due = std::ranges::any_of(state->access.tokens, [now](const auto& entry) {
+    return entry.second.expires != 0 && entry.second.expires <= now;
+  });
+  if (!due) co_return;
+  const raft::GroupStatus group = co_await parts_.administration.group();
+  if (group.role != raft::Role::leader) co_return;
+  cluster::ChangeAccess change;
+  change.expired_until = now;
+  Task<Result<cluster::Applied>> proposed = parts_.administration.carry_out(
+      std::move(change), "token expiry", clock_.now() + leader_timeout);
+  static_cast<void>(co_await std::move(proposed));  // the next tick tries again
+}
+
+Task<void> AccessKeeper::keep_stored() {
+  while (!closing_) {
+    const Epoch revision = parts_.control.state()->access.revision;
+    if (revision > stored_) {
+      const bool durable = co_await store(revision);
+      if (durable) stored_ = revision;
+      if (durable || closing_) continue;
+    }
+    const bool idle = parts_.control.mode() == AuthMode::off;
+    const Instant due = clock_.now() + (idle ? keeper_idle_tick : keeper_tick);
+    co_await store_timer_->wait_until(due);
+  }
+}
+
+Task<bool> AccessKeeper::store(Epoch revision) {
+  std::string record;
+  put_fixed(record, revision_format);
+  put_fixed(record, revision);
+  engine::Batch batch;
+  batch.put(parts_.table, revision_key, record);
+  auto begin = [&](Reply<bool> reply) {
+    const auto done = std::make_shared<Reply<bool>>(std::move(reply));
+    const auto ended = [done](const Result<engine::Sequence>& written) {
+      (*done)(written.has_value());
+    };
+    if (!parts_.meta.commit(std::move(batch), engine::Durability::disk, ended)) (*done)(false);
+  };
+  Task<bool> committed = await_reply<bool>(begin);
+  co_return co_await std::move(committed);
+}
+
+Task<Epoch> AccessKeeper::reach(Epoch revision, Instant deadline) {
+  const auto held = [this] { return std::min(stored_, parts_.control.state()->access.revision); };
+  while (held() < revision && !closing_ && clock_.now() < deadline) {
+    if (parts_.control.state()->access.revision > stored_) store_timer_->wake();
+    co_await sleep_until(clock_, clock_.now() + keeper_poll);
+  }
+  co_return held();
+}
+
+void AccessKeeper::warn_once(const std::string& text) {
+  if (!closing_ && std::exchange(warned_, text) != text) parts_.warn(text);
+}
+
+}  // namespace ouro::security

@@ -1,0 +1,73 @@
+// The background work of access control on one node.
+#pragma once
+
+#include "cluster/administration.hpp"
+#include "engine/db.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+#include "security/access_control.hpp"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace ouro::security {
+
+/// Confirms with the metadata leader that the grants are current, enrolls the admin token, deletes
+/// expired tokens, and stores the newest revision that the node has applied. The stored revision
+/// keeps a revocation final: after a crash, the log on disk may not show that it was committed.
+///
+/// For use on its loop only. Borrows its parts; close() it before destroying it.
+class AccessKeeper {
+ public:
+  struct Parts {
+    AccessControl& control;
+    cluster::Administration& administration;
+    Loop& loop;  ///< With the cluster's clock.
+    NodeId self{};
+    engine::Db& meta;
+    engine::TableId table{};
+    /// ReplicatedMetadata::catch_up(), callable on `loop`.
+    std::function<Task<Status>(Instant deadline)> catch_up;
+    std::function<void(const std::string&)> warn;
+    std::function<void(const std::string& what)> enrolled;  ///< This node enrolled a token.
+  };
+  explicit AccessKeeper(Parts parts);
+
+  /// Reads the stored revision and starts the background work.
+  Status start();
+  /// Waits, for a few seconds at most, until confirmation and enrollment were attempted.
+  Task<void> settle();
+  /// Applies new settings, in an order that refuses no valid credentials meanwhile.
+  Task<void> configure(AccessSettings settings);
+  Task<void> close();
+
+  /// Waits until `revision` is applied and stored, or until `deadline`. Returns what is stored.
+  Task<Epoch> reach(Epoch revision, Instant deadline);
+
+ private:
+  Task<void> keep_current();
+  Task<void> keep_stored();
+  Task<void> confirm();
+  Task<void> enroll();
+  Task<void> delete_expired();
+  Task<bool> store(Epoch revision);
+  bool may_trust_disk(const raft::GroupStatus& group) const;
+  Duration confirmation_interval() const;
+  void warn_once(const std::string& text);
+
+  Parts parts_;
+  Clock& clock_;
+  std::shared_ptr<Timer> timer_;  // shared with wake-ups that other loops have posted
+  std::unique_ptr<Timer> store_timer_;
+  Epoch stored_ = 0;
+  Instant next_confirmation_{};
+  Instant next_enrollment_{};
+  std::string warned_;
+  bool confirmed_ = false;  // at least once in this run
+  bool settled_ = false;
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::security

@@ -1,0 +1,11 @@
+security = declare_dependency(
+  link_with: static_library('security',
+    'access_control.cpp',
+    'access_keeper.cpp',
+    'audit_log.cpp',
+    'authenticator.cpp',
+    'grant_set.cpp',
+    'rate_limiter.cpp',
+    'token.cpp',
+    dependencies: [cluster, fmt, libcrypto]),
+  dependencies: cluster)

@@ -1,0 +1,37 @@
+// A node's settings for access control and the audit log.
+#pragma once
+
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::security {
+
+enum class AuthMode : std::uint8_t {
+  off,         ///< Credentials are ignored and everything is allowed.
+  permissive,  ///< Credentials are checked, but a request without any is still served.
+  required,
+};
+
+constexpr std::string_view mode_name(AuthMode mode) {
+  if (mode == AuthMode::off) return "off";
+  return mode == AuthMode::permissive ? "permissive" : "required";
+}
+
+/// All but audit_directory may change while the node runs.
+struct AccessSettings {
+  AuthMode mode = AuthMode::off;
+  /// Enrolled for the user admin unless it ever was before. Empty, or valid by check_admin_token().
+  std::string admin_token{};
+  /// How long the node trusts its grants without confirmation by the metadata leader; 0: for ever.
+  Duration max_staleness{};
+  std::string audit_directory{};  ///< Empty: "audit" in the node's directory.
+  std::uint64_t audit_bytes_max = std::uint64_t{256} << 20;
+  std::vector<std::string> audit_buckets{};  ///< Whose data access is recorded; "*": all.
+  bool audit_key_names = false;              ///< Record key names instead of their hashes.
+};
+
+}  // namespace ouro::security

@@ -1,0 +1,84 @@
+#include "security/token.hpp"
+
+#include "base/check.hpp"
+#include "cluster/state/access_rules.hpp"
+
+#include <fmt/format.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+
+#include <charconv>
+
+namespace ouro::security {
+namespace {
+
+constexpr std::size_t secret_digits = 64;
+constexpr std::size_t secret_offset = token_prefix.size() + cluster::token_id_size + 1;
+constexpr std::size_t stem_size = secret_offset + secret_digits;
+
+bool is_lower_hex(std::string_view text) {
+  bool all = true;
+  for (const char c : text) all &= (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+  return all;
+}
+
+}  // namespace
+
+std::string generate_token(Random& random) {
+  std::string text = fmt::format("{}{:016x}_", token_prefix, random.next());
+  while (text.size() < stem_size) text += fmt::format("{:016x}", random.next());
+  return text;
+}
+
+std::string issued_token(std::string_view stem, Epoch epoch) {
+  return fmt::format("{}_{}", stem, epoch);
+}
+
+std::optional<TokenParts> parse_token(std::string_view text) {
+  if (text.size() < stem_size || !text.starts_with(token_prefix) || text[secret_offset - 1] != '_')
+    return std::nullopt;
+  TokenParts parts{text.substr(token_prefix.size(), cluster::token_id_size),
+                   text.substr(0, stem_size)};
+  if (!is_lower_hex(parts.id) || !is_lower_hex(parts.stem.substr(secret_offset)))
+    return std::nullopt;
+  const std::string_view rest = text.substr(stem_size);
+  if (rest.empty()) return parts;
+  if (rest.size() < 2 || rest[0] != '_' || rest[1] == '0') return std::nullopt;
+  const char* const end = rest.data() + rest.size();
+  const auto [stop, error] = std::from_chars(rest.data() + 1, end, parts.epoch);
+  if (error != std::errc() || stop != end) return std::nullopt;
+  return parts;
+}
+
+Status check_admin_token(std::string_view text) {
+  const std::optional<TokenParts> parts = parse_token(text);
+  if (parts && parts->epoch == 0) return {};
+  return Error{
+      ErrorCode::invalid_argument,
+      std::string(parts ? "it holds a token that a cluster issued" : "it does not hold a token") +
+          "; create one with ouro token generate FILE"};
+}
+
+std::string secure_digest(std::string_view bytes) {
+  std::string digest(cluster::token_digest_size, '\0');
+  auto* const out = reinterpret_cast<unsigned char*>(digest.data());
+  check(EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_sha256(), nullptr) == 1);
+  return digest;
+}
+
+bool equal_secrets(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+std::string hex_of(std::string_view bytes) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  text.reserve(2 * bytes.size());
+  for (const char c : bytes) {
+    text += digits[static_cast<unsigned char>(c) >> 4U];
+    text += digits[static_cast<unsigned char>(c) & 15U];
+  }
+  return text;
+}
+
+}  // namespace ouro::security

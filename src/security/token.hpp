@@ -1,0 +1,48 @@
+// The text of bearer tokens: "ouro_<id>_<secret>", and "_<epoch>" after it if a cluster issued it.
+//
+// The id has 16 hexadecimal digits and is public. The secret has 64 (256 random bits), so a fast
+// hash protects it. The epoch lets a node tell a token that is newer than its metadata from one
+// that was revoked.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/random.hpp"
+#include "base/result.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::security {
+
+inline constexpr std::string_view token_prefix = "ouro_";
+
+/// Views of a token's text.
+struct TokenParts {
+  std::string_view id;
+  std::string_view stem;  ///< All but the epoch: what the digest covers.
+  Epoch epoch = 0;        ///< 0: the token has none.
+};
+
+/// A new token without an epoch. `random` must be fit for secrets, as net::SystemRandom is.
+std::string generate_token(Random& random);
+
+/// The text that a client gets for the token `stem`, which the log added at `epoch`.
+std::string issued_token(std::string_view stem, Epoch epoch);
+
+/// Nothing unless `text` is exactly what one of the two functions above returns.
+std::optional<TokenParts> parse_token(std::string_view text);
+
+/// Error invalid_argument unless `text` is a token without an epoch. Never quotes the text.
+Status check_admin_token(std::string_view text);
+
+/// SHA-256: 32 bytes.
+std::string secure_digest(std::string_view bytes);
+
+/// Compares in a time that depends on the sizes only.
+bool equal_secrets(std::string_view a, std::string_view b);
+
+/// Lower-case hexadecimal digits, two for each byte.
+std::string hex_of(std::string_view bytes);
+
+}  // namespace ouro::security

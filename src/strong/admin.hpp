@@ -1,0 +1,65 @@
+// Creates, inspects, recovers and drops strong buckets.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/result.hpp"
+#include "cluster/state/view.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/task.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+enum class ShardState : std::uint8_t { ok, moving, unavailable };
+
+struct ShardStatus {
+  unsigned shard = 0;
+  ShardState state = ShardState::unavailable;
+  std::optional<NodeId> leader{};
+  std::optional<std::uint64_t> term{};
+  std::vector<NodeId> voters{};  ///< As the metadata has them if there is no leader.
+  std::vector<NodeId> learners{};
+  std::optional<std::uint64_t> bytes{};  ///< An estimate of the size of its rows.
+  std::optional<std::uint64_t> prepared{};
+};
+
+/// What every operation needs.
+struct AdminRequest {
+  std::string bucket{};
+  std::string who{};  ///< For the audit of the metadata.
+  Instant deadline{};
+};
+
+/// Whether the name has eventually consistent keys or hints on any member. An error if a member
+/// does not respond.
+using KeyCheck = std::function<Task<Result<bool>>()>;
+
+/// One per data loop, for use on that loop only. Besides the errors named, every change can fail
+/// like cluster::Administration::carry_out(). To change n, ttl or value_max, propose SetBucket.
+class Admin {
+ public:
+  virtual ~Admin() = default;
+
+  /// Succeeds once every shard has a leader. `has_keys` is called before and after the name is
+  /// suspended. Errors: exists (it has keys), busy (a member is silent, or the name is being
+  /// changed), invalid_argument (a property rule or the limit on replicas), unsupported (feature
+  /// level), timeout (also if the bucket was created and is not usable yet).
+  virtual Task<Status> create(AdminRequest request, cluster::BucketProperties properties,
+                              KeyCheck has_keys) = 0;
+  /// Succeeds once every shard is sealed and the name is an ordinary one again. After the error
+  /// timeout the drop continues. Error not_found: no such strong bucket.
+  virtual Task<Status> drop(AdminRequest request) = 0;
+  /// Asks the replicas, for two seconds at most. Error not_found: no such strong bucket.
+  virtual Task<Result<std::vector<ShardStatus>>> status(AdminRequest request) = 0;
+  /// Forces every shard that has lost its majority for good into a new group, and returns them.
+  /// Errors: denied (no shard qualifies, or a replica is neither reachable nor declared lost),
+  /// not_found.
+  virtual Task<Result<std::vector<unsigned>>> recover(AdminRequest request) = 0;
+};
+
+}  // namespace ouro::strong

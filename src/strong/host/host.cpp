@@ -1,0 +1,303 @@
+#include "strong/host/host.hpp"
+
+#include "engine/maintenance.hpp"
+#include "runtime/reply.hpp"
+#include "strong/host/leader_term.hpp"
+#include "strong/host/shard_sizes.hpp"
+#include "strong/host/snapshot_receiver.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration packet_time = std::chrono::seconds(2);
+constexpr unsigned ticks_per_report = 5;
+constexpr unsigned ticks_per_measurement = 20;
+// A message is cut at either limit.
+constexpr std::size_t bundle_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t bundle_heads_max = 4096;
+constexpr std::size_t log_share_min = std::size_t{16} << 10;
+constexpr std::size_t log_share_max = std::size_t{16} << 20;
+/// How much of the engine's reserve a loop may use on a full disk, for deletes and elections.
+constexpr std::size_t reserve_bytes_max = std::size_t{2} << 20;
+constexpr unsigned pressure_to_reject = 900;
+
+/// Where a request waits for its machine.
+struct PendingCall {
+  std::unique_ptr<Timer> timer;
+  std::optional<Result<SharedBytes>> result;
+};
+
+/// Ends the wait with an unknown outcome if the machine drops it without a response.
+class CallResponder {
+ public:
+  explicit CallResponder(std::shared_ptr<PendingCall> call) : call_(std::move(call)) {}
+  CallResponder(CallResponder&&) = default;
+  CallResponder& operator=(CallResponder&&) = delete;
+  ~CallResponder() {
+    if (call_) (*this)(Error{ErrorCode::connection_lost, "the shard's leader lost its term"});
+  }
+
+  void operator()(Result<SharedBytes> result) {
+    const std::shared_ptr<PendingCall> call = std::move(call_);
+    if (!call || !call->timer) return;
+    call->result.emplace(std::move(result));
+    call->timer->wake();
+  }
+
+ private:
+  std::shared_ptr<PendingCall> call_;
+};
+
+struct OpenBundle {
+  PacketBundle bundle;
+  std::vector<ShardId> shards;
+  std::size_t bytes = 0, heads = 0;
+};
+
+}  // namespace
+
+Host::Host(HostParts parts, std::size_t index, std::size_t loops)
+    : context_(std::move(parts)),
+      replicas_(
+          context_, [index, loops](ShardId id) { return loop_of_shard(id, loops) == index; },
+          [this] { start_ticking(); }) {
+  context_.request_turn = [this](ShardId id) { request_turn(id); };
+  published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>());
+  report_.publish(std::make_shared<const Report>());
+}
+
+void Host::attach(HostStorage storage) {
+  context_.storage = storage;
+  replicas_.attach();
+}
+
+bool Host::retire() {
+  retiring_ = context_.declines = true;
+  return std::ranges::none_of(replicas_.running(), [this](const auto& each) {
+    return each.second->leader() == context_.parts.self &&
+           each.second->core().log().configuration().voters.size() > 1;
+  });
+}
+
+Task<void> Host::close() {
+  context_.closing = true;
+  replicas_.detach();
+  if (timer_) timer_->wake();
+  co_await context_.nursery.close();
+}
+
+void Host::start_ticking() {
+  const std::size_t count = std::max<std::size_t>(replicas_.running().size(), 1);
+  context_.log_share = std::clamp(context_.parts.log_bytes / count, log_share_min, log_share_max);
+  if (std::exchange(ticking_, true)) return;
+  if (!timer_) timer_ = loop().clock().make_timer();
+  context_.nursery.spawn(run());
+}
+
+Task<void> Host::run() {
+  Instant next = context_.now();
+  for (unsigned ticks = 0; !context_.closing && replicas_.has_work(); ++ticks) {
+    look_at_disk();
+    for (const auto& [id, replica] : replicas_.running()) {
+      replica->tick();
+      due_.insert(id);
+    }
+    turn();
+    if (ticks % ticks_per_report == 0) publish_report();
+    if (ticks % ticks_per_measurement == 0 && !measuring_) {
+      measuring_ = true;
+      context_.nursery.spawn(measure_shards(context_, replicas_, measuring_));
+    }
+    // A process that stood still has not heard its leaders either, so missed ticks are skipped.
+    next = std::max(next, context_.now() - host_tick) + host_tick;
+    co_await timer_->wait_until(next);
+  }
+  publish_report();
+  ticking_ = false;
+}
+
+void Host::look_at_disk() {
+  const engine::Pressure pressure = context_.db().pressure();
+  context_.writable = {};
+  if (pressure.permille >= pressure_to_reject) {
+    const engine::Health health = engine::maintenance(context_.db()).health();
+    context_.writable = Error{ErrorCode::busy, "storage is behind: " + pressure.reason};
+    if (health.writes != engine::WriteState::accepting)
+      context_.writable = Error{ErrorCode::no_space, health.cause->message};
+  }
+  const bool full = !context_.writable && context_.writable.error().code == ErrorCode::no_space;
+  if (!full) reserve_used_ = 0;
+  context_.declines = full || retiring_;
+}
+
+void Host::request_turn(ShardId id) {
+  due_.insert(id);
+  if (std::exchange(turn_posted_, true)) return;
+  asio::post(loop().executor(), [this] {
+    turn_posted_ = false;
+    turn();
+  });
+}
+
+void Host::turn() {
+  std::vector<std::shared_ptr<Replica>> replicas;
+  for (const ShardId id : std::exchange(due_, {}))
+    if (Replica* const replica = replicas_.find(id))
+      replicas.push_back(replica->shared_from_this());
+  for (const auto& replica : replicas) replica->advance();
+  send_packets(replicas);
+  write(replicas);
+  publish_leaders(replicas);
+}
+
+// What the engine refuses stays with the replicas, and the next tick offers it again.
+void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  if (reserve_used_ >= reserve_bytes_max) return;
+  engine::Batch batch;
+  Writes writes;
+  bool must_sync = false;
+  for (const auto& replica : replicas) {
+    const bool ran = !replica->is_stopped();
+    std::optional<Replica::Write> write = replica->stage(batch);
+    if (ran && replica->is_stopped()) return;  // it has left a part of an entry in the batch
+    if (!write) continue;
+    must_sync = must_sync || write->must_sync;
+    writes.emplace_back(replica, std::move(*write));
+  }
+  if (writes.empty()) return;
+  const std::size_t bytes = batch.size();
+  auto done = [this, executor = loop().executor()](const Result<engine::Sequence>& written) {
+    const Status outcome = written ? Status() : Status(written.error());
+    asio::post(executor, [this, outcome] { finish_write(outcome); });
+  };
+  const auto durability = must_sync ? engine::Durability::disk : engine::Durability::os;
+  const Status queued = context_.db().commit(std::move(batch), durability, std::move(done));
+  if (queued) {
+    if (!context_.writable && context_.writable.error().code == ErrorCode::no_space)
+      reserve_used_ += bytes;
+    for (const auto& [replica, write] : writes) replica->queued(write);
+    writes_.push_back(std::move(writes));
+  } else if (queued.error().code != ErrorCode::busy && queued.error().code != ErrorCode::no_space) {
+    for (const auto& [replica, write] : writes) replica->stop(queued.error().message);
+  }
+}
+
+void Host::finish_write(const Status& outcome) {
+  const Writes writes = std::move(writes_.front());
+  writes_.pop_front();
+  for (const auto& [replica, write] : writes) {
+    if (!outcome && !context_.closing) replica->stop(outcome.error().message);
+    replica->written(write);
+    request_turn(replica->id());
+  }
+}
+
+void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  std::map<NodeId, OpenBundle> bundles;
+  const auto flush = [this](NodeId to, OpenBundle& open) {
+    open.bundle.declines = context_.declines;
+    context_.nursery.spawn(send(to, to_message(open.bundle), std::move(open.shards)));
+    open = {};
+  };
+  for (const auto& replica : replicas)
+    for (raft::Packet& packet : replica->take_packets()) {
+      const NodeId to = packet.to;
+      OpenBundle& open = bundles[to];
+      open.heads += 1 + packet.entries.size();
+      for (const raft::Entry& entry : packet.entries) open.bytes += entry.data.size();
+      if (open.shards.empty() || open.shards.back() != replica->id())
+        open.shards.push_back(replica->id());
+      open.bundle.packets.push_back({replica->id(), std::move(packet)});
+      if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
+    }
+  for (auto& [to, open] : bundles)
+    if (!open.shards.empty()) flush(to, open);
+}
+
+Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
+  auto call = loop().peers().call(to, PeerLane::foreground, std::move(message),
+                                  context_.now() + packet_time);
+  const Result<Message> reply = co_await std::move(call);
+  if (reply) co_return;
+  for (const ShardId id : shards)
+    if (Replica* const replica = replicas_.find(id)) replica->core().unreachable(to);
+}
+
+void Host::deliver(NodeId from, PacketBundle bundle) {
+  if (bundle.declines)
+    context_.declining_peers.insert(from);
+  else
+    context_.declining_peers.erase(from);
+  for (auto& [id, packet] : bundle.packets)
+    if (Replica* const replica = replicas_.find(id)) {
+      replica->step(std::move(packet));
+      request_turn(id);
+    }
+}
+
+Task<ShardReply> Host::serve(ShardCall call, Instant deadline) {
+  const Replica* const replica = replicas_.find(call.id);
+  LeaderTerm* const term = replica != nullptr ? replica->serving_term() : nullptr;
+  if (term == nullptr)
+    co_return ShardReply{Error{ErrorCode::not_leader, "this node does not lead the shard"},
+                         replica != nullptr ? replica->leader() : raft::no_node};
+  ++context_.counters.requests;
+  const auto pending = std::make_shared<PendingCall>();
+  pending->timer = loop().clock().make_timer();
+  term->machine().serve(std::move(call.request), deadline, CallResponder(pending));
+  while (!pending->result && context_.now() < deadline)
+    co_await pending->timer->wait_until(deadline);
+  pending->timer.reset();
+  if (pending->result) co_return ShardReply{std::move(*pending->result)};
+  co_return ShardReply{Error{ErrorCode::timeout, "the shard's leader did not finish in time"}};
+}
+
+Task<ShardReply> Host::receive(NodeId from, StreamChunk chunk) {
+  Replica* const found = replicas_.find(chunk.id);
+  if (found == nullptr)
+    co_return ShardReply{Error{ErrorCode::not_found, "this node has no replica of the shard"}};
+  const std::shared_ptr<Replica> replica = found->shared_from_this();
+  const Status received = co_await replica->receiver().receive(from, std::move(chunk));
+  co_return received ? ShardReply() : ShardReply{received.error()};
+}
+
+Task<std::vector<ReplicaSurvey>> Host::survey(Era bucket) {
+  std::vector<ReplicaSurvey> surveys;
+  for (const auto& [id, replica] : replicas_.running())
+    if (id.bucket == bucket) surveys.push_back(replica->survey());
+  co_return surveys;
+}
+
+NodeId Host::known_leader(ShardId id) const {
+  const auto leaders = published_leaders_.read();
+  const auto at = leaders->find(id);
+  return at == leaders->end() ? raft::no_node : at->second;
+}
+
+void Host::publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  bool changed = false;
+  for (const auto& replica : replicas)
+    changed =
+        std::exchange(leaders_[replica->id()], replica->leader()) != replica->leader() || changed;
+  if (changed)
+    published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>(leaders_));
+}
+
+void Host::publish_report() {
+  if (std::erase_if(leaders_, [this](const auto& each) { return !replicas_.find(each.first); }) > 0)
+    published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>(leaders_));
+  Report report;
+  report.counters = context_.counters;
+  for (const auto& [id, replica] : replicas_.running()) {
+    report.replicas.push_back(replica->report());
+    report.log_bytes += replica->core().log().bytes();
+  }
+  replicas_.report_failures(report);
+  report_.publish(std::make_shared<const Report>(std::move(report)));
+}
+
+}  // namespace ouro::strong

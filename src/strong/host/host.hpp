@@ -1,0 +1,81 @@
+// Runs the shard replicas of one data loop.
+//
+// All of them share one timer. In each turn the host proposes one entry per shard, commits one
+// engine batch and sends one message to each peer. Without replicas it has no timer.
+#pragma once
+
+#include "base/published.hpp"
+#include "strong/host/replica_set.hpp"
+#include "strong/host/shard_wire.hpp"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace ouro::strong {
+
+/// The data loop that runs a shard.
+constexpr std::size_t loop_of_shard(ShardId id, std::size_t loops) {
+  return (std::size_t{id.bucket} + id.shard) % loops;
+}
+
+/// For use on its loop, unless noted. Await close() before destroying it.
+class Host {
+ public:
+  Host(HostParts parts, std::size_t index, std::size_t loops);
+  /// Any thread.
+  Loop& loop() const { return context_.parts.loop; }
+  /// Call before attach().
+  void set_router(Router& router) { context_.router = &router; }
+
+  void attach(HostStorage storage);
+  ReplicaSet& replicas() { return replicas_; }
+  /// The node is about to shut down: its leaders hand over. Returns whether none is left that has
+  /// another voter.
+  bool retire();
+  Task<void> close();
+
+  void deliver(NodeId from, PacketBundle bundle);
+  /// Gives a request to the shard's machine, if this node leads it.
+  Task<ShardReply> serve(ShardCall call, Instant deadline);
+  Task<ShardReply> receive(NodeId from, StreamChunk chunk);
+  Task<std::vector<ReplicaSurvey>> survey(Era bucket);
+
+  /// Any thread. The leader that this node's replica follows; 0 if it has none.
+  NodeId known_leader(ShardId id) const;
+  /// Any thread. At most a quarter of a second old; never null.
+  std::shared_ptr<const Report> report() const { return report_.share(); }
+
+ private:
+  using Writes = std::vector<std::pair<std::shared_ptr<Replica>, Replica::Write>>;
+
+  void request_turn(ShardId id);
+  void start_ticking();
+  Task<void> run();
+  void look_at_disk();
+  void turn();
+  void write(const std::vector<std::shared_ptr<Replica>>& replicas);
+  void finish_write(const Status& outcome);
+  void send_packets(const std::vector<std::shared_ptr<Replica>>& replicas);
+  Task<void> send(NodeId to, Message message, std::vector<ShardId> shards);
+  void publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas);
+  void publish_report();
+
+  HostContext context_;
+  ReplicaSet replicas_;
+  std::set<ShardId> due_;         // for the next turn
+  std::deque<Writes> writes_;     // in the engine, oldest first
+  std::size_t reserve_used_ = 0;  // since the disk became full
+  std::map<ShardId, NodeId> leaders_;
+  Published<std::map<ShardId, NodeId>> published_leaders_;
+  Published<Report> report_;
+  std::unique_ptr<Timer> timer_;
+  bool ticking_ = false;
+  bool measuring_ = false;
+  bool turn_posted_ = false;
+  bool retiring_ = false;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,76 @@
+// What the replicas on one data loop share.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+#include "strong/host/replica_store.hpp"
+#include "strong/report.hpp"
+#include "strong/router.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+
+namespace ouro::cluster {
+class Administration;
+}
+
+namespace ouro::strong {
+
+constexpr Duration host_tick = std::chrono::milliseconds(50);
+
+/// All references outlive the host. The functions are called on its loop.
+struct HostParts {
+  Loop& loop;
+  const cluster::Metadata& metadata;
+  cluster::Administration& administration;
+  NodeId self{};
+  MachineFactory make_machine{};
+  Lane& read_lane;
+  std::size_t log_bytes = 0;  ///< Memory for the Raft logs on this loop.
+  std::function<void(bool warning, const std::string& line)> log{};
+  /// A replica found that this node's disk has lost acknowledged entries.
+  std::function<void()> rolled_back{};
+};
+
+/// What a host needs before it can have replicas.
+struct HostStorage {
+  ShardDisk disk{};
+  Lane* upkeep_lane = nullptr;  ///< Runs jobs in order; they may take long.
+};
+
+/// One shard in one view of the metadata. The pointers are into the view.
+struct Assignment {
+  std::shared_ptr<const cluster::View> view{};
+  const std::string* name = nullptr;
+  const cluster::StrongBucket* bucket = nullptr;
+  const cluster::ShardPlacement* placement = nullptr;
+  const cluster::BucketProperties* properties = nullptr;
+};
+
+/// For use on its loop only.
+struct HostContext {
+  explicit HostContext(HostParts given)
+      : parts(std::move(given)), nursery(parts.loop.executor(), parts.loop.clock()) {}
+
+  Instant now() const { return parts.loop.clock().now(); }
+  engine::Db& db() const { return *storage.disk.db; }
+
+  HostParts parts;
+  HostStorage storage;
+  Router* router = nullptr;
+  std::function<void(ShardId)> request_turn;  ///< Advances that replica soon.
+  Status writable;                            ///< See Leadership::writable().
+  bool declines = false;                      ///< This node should not lead.
+  std::set<NodeId> declining_peers;
+  std::size_t log_share = 0;  ///< Memory for the log of one replica.
+  unsigned streams = 0;       ///< Being sent.
+  bool closing = false;
+  HostCounters counters;
+  Nursery nursery;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,171 @@
+#include "strong/host/leader_term.hpp"
+
+#include "cluster/administration.hpp"
+#include "runtime/reply.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// Writes are merged into one entry until it has this size.
+constexpr std::size_t merged_entry_bytes = std::size_t{512} << 10;
+constexpr Duration era_request_time = std::chrono::seconds(5);
+
+}  // namespace
+
+LeaderTerm::LeaderTerm(HostContext& host, const Assignment& assignment, const bool& throttled,
+                       TermFacts facts, std::shared_ptr<const Rows> rows)
+    : host_(host),
+      assignment_(assignment),
+      throttled_(throttled),
+      facts_(std::move(facts)),
+      rows_(std::move(rows)) {}
+
+LeaderTerm::~LeaderTerm() = default;
+
+void LeaderTerm::start() { machine_ = host_.parts.make_machine(*this); }
+
+void LeaderTerm::stop() {
+  stopped_ = true;
+  machine_->stop();
+  confirmations_.clear();
+  jobs_.clear();
+  machine_.reset();
+}
+
+void LeaderTerm::request_turn() { host_.request_turn({facts_.first_era, facts_.shard}); }
+
+Ticket LeaderTerm::write(std::vector<RowChange> changes) {
+  if (!stopped_) {
+    waiting_.push_back(std::move(changes));
+    request_turn();
+  }
+  return ++written_;
+}
+
+// Only the last change of each key is logged, since the entry is applied as a whole.
+void LeaderTerm::cut_entry() {
+  std::vector<const RowChange*> changes;
+  std::size_t bytes = 0, writes = 0;
+  for (; writes < waiting_.size() && bytes < merged_entry_bytes; ++writes)
+    for (const RowChange& change : waiting_[writes]) {
+      changes.push_back(&change);
+      bytes += change.key.size() + (change.value ? change.value->size() : 0) + 8;
+    }
+  std::ranges::stable_sort(changes, {},
+                           [](const RowChange* change) { return std::string_view(change->key); });
+  std::string command = empty_rows_command();
+  command.reserve(bytes + 1);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const RowChange& change = *changes[i];
+    if (i + 1 < changes.size() && changes[i + 1]->key == change.key) continue;
+    append_row_change(command, change.key,
+                      change.value ? std::optional(change.value->view()) : std::nullopt);
+  }
+  if (command.size() < bytes / 2) command.shrink_to_fit();
+  entry_ = SharedBytes(std::move(command));
+  waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(writes));
+  cut_ += writes;
+}
+
+void LeaderTerm::propose(raft::Core& core) {
+  while (proposed_ < written_) {
+    if (cut_ == proposed_) cut_entry();
+    const Result<raft::Index> index = core.propose(entry_);
+    if (!index && index.error().code == ErrorCode::busy) break;  // again in a later turn
+    if (!index) return core.resign();
+    entry_ = {};
+    proposed_ = cut_;
+    uncommitted_.push_back({*index, proposed_});
+    ++host_.counters.entries;
+  }
+  if (std::exchange(wants_read_, false)) core.read(next_read_++);
+}
+
+void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
+  const Ticket before = committed_;
+  for (; !uncommitted_.empty() && uncommitted_.front().index <= core.commit();
+       uncommitted_.pop_front()) {
+    committed_ = uncommitted_.front().ticket;
+    unapplied_.push_back(uncommitted_.front());
+  }
+  if (committed_ != before) machine_->committed(committed_);
+
+  Ticket applied = 0;
+  for (; !unapplied_.empty() && unapplied_.front().index <= visible; unapplied_.pop_front())
+    applied = unapplied_.front().ticket;
+  if (applied != 0) machine_->applied(applied);
+
+  for (const raft::ReadResult& result : core.take_reads()) {
+    if (!result.index) wants_read_ = true;  // Raft's queue was full; the next tick asks again
+    while (result.index && !confirmations_.empty() && confirmations_.front().read <= result.id) {
+      UniqueFunction<void()> done = std::move(confirmations_.front().done);
+      confirmations_.pop_front();
+      done();
+    }
+  }
+}
+
+Status LeaderTerm::writable() const {
+  if (host_.writable && throttled_)
+    return Error{ErrorCode::busy, "writes are slowed down until a replica has caught up"};
+  return host_.writable;
+}
+
+void LeaderTerm::confirm(UniqueFunction<void()> done) {
+  if (stopped_) return;
+  confirmations_.push_back({next_read_, std::move(done)});
+  if (!std::exchange(wants_read_, true)) request_turn();
+}
+
+void LeaderTerm::offload(Job job, UniqueFunction<void()> done) {
+  if (stopped_) return;
+  const std::uint64_t id = next_job_++;
+  jobs_.emplace(id, std::move(done));
+  host_.parts.read_lane.post([job = std::move(job), term = weak_from_this(), id,
+                              executor = host_.parts.loop.executor()]() mutable {
+    job();
+    asio::post(executor, [term = std::move(term), id] {
+      if (const std::shared_ptr<LeaderTerm> alive = term.lock()) alive->finish_job(id);
+    });
+  });
+}
+
+void LeaderTerm::finish_job(std::uint64_t job) {
+  auto finished = jobs_.extract(job);
+  if (finished) finished.mapped()();
+}
+
+void LeaderTerm::send(unsigned shard, SharedBytes request, Instant deadline, Respond done) {
+  if (stopped_) return;
+  ShardAddress to{facts_.bucket, facts_.first_era, shard};
+  host_.nursery.spawn(carry(weak_from_this(),
+                            host_.router->call(std::move(to), std::move(request), deadline),
+                            std::move(done)));
+}
+
+Task<void> LeaderTerm::carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,
+                             Respond done) {
+  Result<SharedBytes> response = co_await std::move(call);
+  const std::shared_ptr<LeaderTerm> alive = term.lock();
+  if (alive && !alive->stopped_) done(std::move(response));
+}
+
+void LeaderTerm::request_era() {
+  if (stopped_ || now() < next_era_request_) return;
+  next_era_request_ = now() + era_request_time;
+  host_.nursery.spawn(raise_era(shared_from_this()));
+}
+
+Task<void> LeaderTerm::raise_era(std::shared_ptr<LeaderTerm> term) {
+  cluster::CommandBody command = cluster::RaiseEra{term->facts_.era, term->facts_.bucket};
+  auto proposal = term->host_.parts.administration.carry_out(std::move(command), "a shard's leader",
+                                                             term->now() + era_request_time);
+  // After a failure the machine asks again.
+  static_cast<void>(co_await std::move(proposal));
+}
+
+}  // namespace ouro::strong

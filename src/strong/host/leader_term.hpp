@@ -1,0 +1,88 @@
+// One term in which this node leads a shard: the Leadership that its machine runs on.
+#pragma once
+
+#include "raft/core.hpp"
+#include "strong/host/host_context.hpp"
+#include "strong/machine.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace ouro::strong {
+
+/// For use on the host's loop. Owned by its replica; tasks and jobs refer to it weakly.
+class LeaderTerm final : public Leadership, public std::enable_shared_from_this<LeaderTerm> {
+ public:
+  /// `assignment` and `throttled` belong to the replica, which keeps them current.
+  LeaderTerm(HostContext& host, const Assignment& assignment, const bool& throttled,
+             TermFacts facts, std::shared_ptr<const Rows> rows);
+  ~LeaderTerm() override;
+
+  /// Creates the machine.
+  void start();
+  /// Stops and destroys it.
+  void stop();
+  ShardMachine& machine() { return *machine_; }
+
+  /// Gives `core`, which leads in this term, the waiting writes and the waiting ReadIndex.
+  void propose(raft::Core& core);
+  /// Tells the machine what has been committed, confirmed and applied.
+  void notify(raft::Core& core, raft::Index visible);
+  /// Whether every write is committed and every confirmation delivered.
+  bool is_idle() const { return committed_ == written_ && confirmations_.empty(); }
+
+  const TermFacts& facts() const override { return facts_; }
+  const cluster::BucketProperties& properties() const override { return *assignment_.properties; }
+  Instant now() const override { return host_.now(); }
+  std::shared_ptr<const Rows> rows() const override { return rows_; }
+  Ticket write(std::vector<RowChange> changes) override;
+  Ticket proposed() const override { return proposed_; }
+  Status writable() const override;
+  void confirm(UniqueFunction<void()> done) override;
+  void offload(Job job, UniqueFunction<void()> done) override;
+  void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
+  void request_era() override;
+
+ private:
+  struct Logged {
+    raft::Index index;
+    Ticket ticket;
+  };
+  struct Confirmation {
+    std::uint64_t read;  ///< The first ReadIndex that began after it was requested.
+    UniqueFunction<void()> done;
+  };
+
+  static Task<void> carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,
+                          Respond done);
+  static Task<void> raise_era(std::shared_ptr<LeaderTerm> term);
+  void cut_entry();
+  void finish_job(std::uint64_t job);
+  void request_turn();
+
+  HostContext& host_;
+  const Assignment& assignment_;
+  const bool& throttled_;
+  const TermFacts facts_;
+  const std::shared_ptr<const Rows> rows_;
+
+  std::deque<std::vector<RowChange>> waiting_;  // not in an entry yet
+  SharedBytes entry_;                           // cut, and not accepted by Raft yet
+  std::deque<Logged> uncommitted_, unapplied_;
+  Ticket written_ = 0, cut_ = 0, proposed_ = 0, committed_ = 0;
+
+  std::deque<Confirmation> confirmations_;
+  std::uint64_t next_read_ = 1;
+  bool wants_read_ = false;
+
+  std::map<std::uint64_t, UniqueFunction<void()>> jobs_;
+  std::uint64_t next_job_ = 0;
+  Instant next_era_request_ = Instant::min();
+  bool stopped_ = false;
+  std::unique_ptr<ShardMachine> machine_;  // last: it refers to this object
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,242 @@
+#include "strong/host/replica.hpp"
+
+#include "runtime/coroutine.hpp"
+#include "strong/host/leader_term.hpp"
+#include "strong/host/shard_leader.hpp"
+#include "strong/host/snapshot_receiver.hpp"
+#include "strong/host/snapshot_sender.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// The most that one replica applies in a turn.
+constexpr std::size_t apply_bytes_max = std::size_t{1} << 20;
+/// While a stream is this far behind, writes are admitted in one tick of four.
+constexpr std::uint64_t stream_backlog_max = std::uint64_t{1} << 30;
+constexpr Duration leaderless_after = std::chrono::seconds(5);
+constexpr unsigned shard_election_ticks = 20;
+
+raft::CoreOptions shard_core_options(NodeId self) {
+  raft::CoreOptions options;
+  options.self = self;
+  options.heartbeat_ticks = 2;
+  options.election_ticks = shard_election_ticks;
+  options.append_bytes_max = std::size_t{1} << 20;
+  options.window.messages = 1024;
+  options.pending_bytes_max = write_size_max;
+  options.command_bytes_max = write_size_max + (std::size_t{1} << 20);
+  options.eager_commit = false;
+  options.title = "the shard";
+  options.remedy = "replace that node, or recover the bucket";
+  return options;
+}
+
+}  // namespace
+
+Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredReplica stored)
+    : host_(host),
+      id_(id),
+      assignment_(std::move(assignment)),
+      header_(stored.header),
+      position_(std::move(stored.position)),
+      visible_(position_.applied),
+      core_(shard_core_options(host.parts.self), host.parts.loop.random(), std::move(stored.raft)),
+      leader_seen_(host.now()),
+      forgot_(core_.hard().forgot),
+      receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {}
+
+Replica::~Replica() = default;
+
+void Replica::assign(Assignment assignment) { assignment_ = std::move(assignment); }
+
+void Replica::step(raft::Packet packet) {
+  if (!stopped_) core_.step(std::move(packet));
+}
+
+void Replica::tick() {
+  if (stopped_) return;
+  ++ticks_;
+  core_.tick();
+  // A new group need not wait for an election timeout.
+  const bool is_new = core_.term() == 1 && core_.role() != raft::Role::candidate;
+  if (is_new && core_.leader() == raft::no_node && ticks_ % 2 == 1 &&
+      ticks_ < shard_election_ticks && assignment_.placement->wanted.front() == host_.parts.self)
+    core_.campaign_now();
+  if (core_.leader() != raft::no_node || !core_.log().configuration().is_voter(host_.parts.self))
+    leader_seen_ = host_.now();
+  throttled_ = ticks_ % 4 != 0 && std::ranges::any_of(pins_, [this](const auto& pin) {
+                 return applied_bytes_ > pin.second.bytes + stream_backlog_max;
+               });
+  receiver_->tick();
+  follow_role();
+  if (leader_) leader_->tick();
+}
+
+void Replica::follow_role() {
+  const bool leads = !stopped_ && core_.role() == raft::Role::leader;
+  if (leader_ && (!leads || leader_->term() != core_.term())) {
+    const std::unique_ptr<ShardLeader> ended = std::move(leader_);
+    ended->stop();
+  }
+  if (leads && !leader_) {
+    static_cast<void>(core_.take_reads());  // of an earlier term
+    leader_ = std::make_unique<ShardLeader>(*this);
+    ++host_.counters.terms;
+  }
+}
+
+void Replica::advance() {
+  if (stopped_) return;
+  if (!core_.problem().empty()) return stop(core_.problem());
+  watch_for_rollback();
+  follow_role();
+  if (leader_) leader_->advance();
+  if (committed_.empty()) {
+    committed_ = core_.take_committed(apply_bytes_max).entries;
+    for (const raft::Entry& entry : committed_) applied_bytes_ += raft::cost(entry);
+  }
+  compact();
+  if (!ready_) ready_ = core_.take_ready();
+}
+
+void Replica::watch_for_rollback() {
+  const std::uint64_t before = std::exchange(forgot_, core_.hard().forgot);
+  if (before != 0 || forgot_ == 0) return;
+  host_.parts.log(
+      true,
+      fmt::format("msg=\"a shard replica has lost entries that it acknowledged\" {}", title()));
+  host_.parts.rolled_back();
+}
+
+// The rows are the snapshot. They are queued before the Ready that drops their entries, or with
+// it, and the engine keeps that order.
+void Replica::compact() {
+  const raft::Log& log = core_.log();
+  if (log.bytes() < host_.log_share / 2 || applied_bytes_ < compacted_at_ + host_.log_share / 4)
+    return;
+  if (std::ranges::any_of(pins_, [](const auto& pin) { return pin.second.in_memory; })) return;
+  std::size_t kept = 0;
+  for (raft::Index index = log.last();
+       index >= log.first() && kept + raft::cost(log.at(index)) <= host_.log_share / 4; --index)
+    kept += raft::cost(log.at(index));
+  // A follower that is not far behind is spared a stream.
+  const std::size_t lag_max = host_.log_share + write_size_max;
+  for (const auto& [node, progress] : core_.followers()) {
+    if (progress.state() != raft::Progress::State::replicate || progress.match() + 1 < log.first())
+      continue;
+    std::size_t needed = 0;
+    for (raft::Index index = progress.match() + 1; index <= log.last(); ++index)
+      needed += raft::cost(log.at(index));
+    if (needed <= lag_max) kept = std::max(kept, needed);
+  }
+  // A large tail would stay until the next write, so it is better to wait for the follower.
+  if (kept > host_.log_share / 2 && log.bytes() < lag_max) return;
+  compacted_at_ = applied_bytes_;
+  static_cast<void>(core_.compact({}, kept));  // fails only for a large state
+}
+
+std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
+  if (stopped_ || (committed_.empty() && !ready_)) return std::nullopt;
+  TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr};
+  for (const auto& [node, pin] : pins_)
+    writes.keep_from = writes.keep_from == 0 ? pin.next : std::min(writes.keep_from, pin.next);
+  Result<DiskPosition> position = stage_turn(batch, id_, position_, writes);
+  if (position) return Write{std::move(*position), ready_.has_value(), ready_ && ready_->must_sync};
+  stop(position.error().message);
+  return std::nullopt;
+}
+
+void Replica::queued(const Write& write) {
+  position_ = write.position;
+  committed_.clear();
+  ready_.reset();
+  ++writes_in_progress_;
+}
+
+void Replica::written(const Write& write) {
+  --writes_in_progress_;
+  if (stopped_) return;
+  const RowSlot slot = visible_.slot;
+  visible_ = write.position.applied;
+  if (visible_.slot != slot) receiver_->switched(visible_.slot);
+  if (write.has_ready) core_.persisted();
+}
+
+std::vector<raft::Packet> Replica::take_packets() {
+  std::vector<raft::Packet> packets = core_.take_packets();
+  if (stopped_) return {};
+  std::erase_if(packets, [this](const raft::Packet& packet) {
+    if (packet.kind != raft::PacketKind::install_snapshot) return false;
+    start_snapshot(shared_from_this(), packet.to, packet.term);
+    return true;
+  });
+  return packets;
+}
+
+void Replica::stop(std::string problem) {
+  if (!problem.empty() && problem_.empty()) {
+    problem_ = std::move(problem);
+    host_.parts.log(
+        true, fmt::format("msg=\"a shard replica has stopped\" {} cause={:?}", title(), problem_));
+  }
+  stopped_ = true;
+  follow_role();
+}
+
+LeaderTerm* Replica::serving_term() const {
+  const bool leads = leader_ && core_.role() == raft::Role::leader;
+  return leads ? leader_->serving_term() : nullptr;
+}
+
+bool Replica::is_quiet() const { return writes_in_progress_ == 0 && !receiver_->is_busy(); }
+
+std::string Replica::title() const {
+  return fmt::format("bucket={:?} shard={}", *assignment_.name, id_.shard);
+}
+
+void Replica::set_size(std::uint64_t bytes, raft::Index index) {
+  bytes_ = bytes;
+  measured_at_ = index;
+}
+
+ReplicaSurvey Replica::survey() const {
+  const raft::Log& log = core_.log();
+  LeaderTerm* const term = serving_term();
+  ReplicaSurvey survey;
+  survey.shard = id_.shard;
+  survey.group = group();
+  survey.serves = term != nullptr || (leader_ && visible_.control.sealed);
+  survey.forgot = core_.hard().forgot != 0;
+  survey.term = core_.term();
+  survey.intact = log.last() > 0;
+  survey.last_term = survey.intact ? log.last_term() : header_.salvage_term;
+  survey.last = survey.intact ? log.last() : header_.salvage_index;
+  survey.configuration = log.configuration();
+  survey.bytes = bytes_;
+  if (term != nullptr) survey.prepared = term->machine().prepared();
+  return survey;
+}
+
+ReplicaReport Replica::report() const {
+  ReplicaReport report;
+  report.bucket = *assignment_.name;
+  report.shard = id_.shard;
+  report.leads = leader_ != nullptr;
+  report.leaderless = host_.now() - leader_seen_ >= leaderless_after;
+  report.forgot = core_.hard().forgot != 0;
+  report.problem = problem_;
+  if (leader_) {
+    report.missing_voters = leader_->missing_voters();
+    report.bytes = bytes_.value_or(0);
+  }
+  if (LeaderTerm* const term = serving_term()) report.prepared = term->machine().prepared();
+  return report;
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,116 @@
+// One replica of a shard: a Raft core, its rows, and its leader's duties.
+#pragma once
+
+#include "raft/core.hpp"
+#include "strong/host/host_context.hpp"
+#include "strong/host/shard_wire.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+class LeaderTerm;
+class ShardLeader;
+class SnapshotReceiver;
+
+/// For use on the host's loop. The host advances it in turns: advance(), stage(), then queued()
+/// unless the engine refused the batch, and written() when the batch is done.
+class Replica final : public std::enable_shared_from_this<Replica> {
+ public:
+  /// The replica's part in one engine batch.
+  struct Write {
+    DiskPosition position;
+    bool has_ready = false;
+    bool must_sync = false;
+  };
+
+  /// A snapshot that is being sent needs the log from its position on.
+  struct StreamPin {
+    raft::Index next = 0;     ///< The first entry to keep on disk.
+    std::uint64_t bytes = 0;  ///< applied_bytes() at that entry.
+    bool in_memory = false;   ///< The stream is ending: the log must not be compacted.
+  };
+
+  Replica(HostContext& host, ShardId id, Assignment assignment, StoredReplica stored);
+  ~Replica();
+
+  void assign(Assignment assignment);
+  void step(raft::Packet packet);
+  void tick();
+  /// Proposes, notifies the machine, and collects what to write.
+  void advance();
+  /// Nothing if there is nothing to write.
+  std::optional<Write> stage(engine::Batch& batch);
+  void queued(const Write& write);
+  void written(const Write& write);
+  /// Takes the packets to send. Snapshots are not among them: they start streams.
+  std::vector<raft::Packet> take_packets();
+  /// It takes no further part. With a `problem`, that is reported until the node restarts.
+  void stop(std::string problem = {});
+
+  /// Null unless it leads and accepts requests.
+  LeaderTerm* serving_term() const;
+  /// 0 if none is known.
+  NodeId leader() const { return stopped_ ? raft::no_node : core_.leader(); }
+  bool is_stopped() const { return stopped_; }
+  /// Whether the engine has none of its writes in progress.
+  bool is_quiet() const;
+  std::string title() const;
+  ReplicaSurvey survey() const;
+  ReplicaReport report() const;
+
+  HostContext& host() const { return host_; }
+  ShardId id() const { return id_; }
+  Era group() const { return static_cast<Era>(core_.hard().group); }
+  /// The latest epoch in which it is known to have been needed.
+  Epoch epoch() const { return std::max(header_.epoch, position_.applied.control.placement); }
+  const Assignment& assignment() const { return assignment_; }
+  raft::Core& core() { return core_; }
+  /// What reads of the engine see, at least.
+  const AppliedState& visible() const { return visible_; }
+  std::uint64_t applied_bytes() const { return applied_bytes_; }
+  std::map<NodeId, StreamPin>& pins() { return pins_; }
+  const bool& throttled() const { return throttled_; }
+  SnapshotReceiver& receiver() { return *receiver_; }
+
+  /// The size of the rows, as measured when the given entry was applied.
+  void set_size(std::uint64_t bytes, raft::Index index);
+  bool needs_measuring() const { return leader_ != nullptr && measured_at_ != visible_.index; }
+
+ private:
+  void follow_role();
+  void compact();
+  void watch_for_rollback();
+
+  HostContext& host_;
+  const ShardId id_;
+  Assignment assignment_;
+  const ReplicaHeader header_;
+  DiskPosition position_;  // after all queued writes
+  AppliedState visible_;
+  raft::Core core_;
+
+  std::vector<raft::Entry> committed_;  // taken from the core, and not queued yet
+  std::optional<raft::Ready> ready_;    // the same
+  unsigned writes_in_progress_ = 0;
+  std::uint64_t applied_bytes_ = 0;
+  std::uint64_t compacted_at_ = 0;  // applied_bytes_ then
+
+  std::map<NodeId, StreamPin> pins_;
+  bool throttled_ = false;
+  std::uint64_t ticks_ = 0;
+  Instant leader_seen_;
+  std::uint64_t forgot_;
+  std::optional<std::uint64_t> bytes_;
+  raft::Index measured_at_ = 0;
+  bool stopped_ = false;
+  std::string problem_;
+  std::unique_ptr<SnapshotReceiver> receiver_;
+  std::unique_ptr<ShardLeader> leader_;  // while it leads
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,218 @@
+#include "strong/host/replica_set.hpp"
+
+#include "base/hash.hpp"
+#include "kv/flow/on_lane.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration reconcile_pause = std::chrono::milliseconds(500);
+constexpr Duration quiet_poll = std::chrono::milliseconds(5);
+
+/// Whether open_replica() has durably reset a damaged replica. Dropping its old entries comes after
+/// that, and can fail on other corrupt blocks until their file is quarantined.
+bool is_reset(const Result<StoredReplica>& opened) {
+  return opened || opened.error().code == ErrorCode::corruption;
+}
+
+}  // namespace
+
+ReplicaSet::ReplicaSet(HostContext& host, std::function<bool(ShardId)> is_mine,
+                       std::function<void()> changed)
+    : host_(host), is_mine_(std::move(is_mine)), on_change_(std::move(changed)) {}
+
+void ReplicaSet::attach() {
+  attached_ = true;
+  ++attachment_;
+  refresh();
+}
+
+void ReplicaSet::detach() {
+  attached_ = false;
+  ++attachment_;
+  while (!running_.empty()) retire(running_.begin()->first);
+}
+
+Replica* ReplicaSet::find(ShardId id) const {
+  const auto at = running_.find(id);
+  return at == running_.end() ? nullptr : at->second.get();
+}
+
+void ReplicaSet::retire(ShardId id) {
+  auto replica = running_.extract(id);
+  if (!replica) return;
+  replica.mapped()->stop();
+  retired_.insert(std::move(replica));
+}
+
+void ReplicaSet::refresh() {
+  if (!attached_ || host_.closing) return;
+  view_ = host_.parts.metadata.view();
+  assigned_.clear();
+  for (const auto& [name, bucket] : view_->parts().strong)
+    for (unsigned shard = 0; shard < bucket.shards.size(); ++shard) {
+      const ShardId id{bucket.first_era, shard};
+      const cluster::ShardPlacement& placement = bucket.shards[shard];
+      if (is_mine_(id) && std::ranges::binary_search(placement.replicas, host_.parts.self))
+        assigned_[id] = {view_, &name, &bucket, &placement, &view_->bucket(name)};
+    }
+  std::vector<ShardId> outdated;
+  for (const auto& [id, replica] : running_) {
+    const auto at = assigned_.find(id);
+    if (at == assigned_.end() ? replica->epoch() <= view_->epoch()
+                              : replica->group() < at->second.placement->group) {
+      outdated.push_back(id);
+    } else if (at != assigned_.end()) {
+      replica->assign(at->second);
+      host_.request_turn(id);
+    }
+  }
+  for (const ShardId id : outdated) retire(id);
+  changed_ = true;
+  if (!std::exchange(working_, true)) host_.nursery.spawn(run());
+  if (has_work()) on_change_();
+}
+
+bool ReplicaSet::discard(const engine::Damage& damage) {
+  if (!attached_) return false;
+  // The same file comes again with a wider range if its damage has grown.
+  const std::uint64_t name = hash64(damage.lost->end, hash64(damage.lost->start, damage.file));
+  if (damaged_file_ != name) {
+    damaged_file_ = name;
+    std::set<ShardId> known = stored_;
+    for (const auto& [id, assignment] : assigned_) known.insert(id);
+    for (const ShardId id : known) {
+      const engine::Range own = replica_range(id);
+      const engine::Range& lost = *damage.lost;
+      if (own.end <= lost.start || (!lost.end.empty() && lost.end <= own.start)) continue;
+      damaged_.insert(id);
+      retire(id);
+    }
+    refresh();
+  }
+  return damaged_.empty();
+}
+
+void ReplicaSet::report_failures(Report& report) const {
+  for (const auto& [id, problem] : failures_)
+    if (const auto at = assigned_.find(id); at != assigned_.end())
+      report.replicas.push_back(
+          {.bucket = *at->second.name, .shard = id.shard, .problem = problem});
+}
+
+Task<void> ReplicaSet::run() {
+  while (changed_ && attached_ && !host_.closing) {
+    changed_ = false;
+    const bool done = co_await reconcile();
+    if (done || host_.closing) continue;
+    changed_ = true;
+    co_await sleep_until(host_.parts.loop.clock(), host_.now() + reconcile_pause);
+  }
+  working_ = false;
+}
+
+// False if something failed and must be tried again.
+Task<bool> ReplicaSet::reconcile() {
+  bool done = true;
+  if (!surveyed_) {
+    const Status surveyed = co_await survey_disk();
+    done = surveyed.has_value();
+  }
+  std::vector<ShardId> ids;  // those to open first
+  for (const auto& [id, assignment] : assigned_) ids.push_back(id);
+  for (const ShardId id : stored_)
+    if (!assigned_.contains(id)) ids.push_back(id);
+  for (const ShardId id : ids) {
+    if (running_.contains(id)) continue;
+    co_await settle(id);
+    if (!attached_ || host_.closing) break;
+    Status changed;
+    if (assigned_.contains(id))
+      changed = co_await open(id);
+    else
+      changed = co_await remove(id);
+    if (changed) {
+      failures_.erase(id);
+      continue;
+    }
+    done = false;
+    if (std::exchange(failures_[id], changed.error().message).empty())
+      host_.parts.log(true, fmt::format("msg=\"cannot open or delete a shard replica\" era={} "
+                                        "shard={} cause={:?}",
+                                        id.bucket, id.shard, changed.error().message));
+  }
+  std::erase_if(damaged_,
+                [this](ShardId id) { return !assigned_.contains(id) && !stored_.contains(id); });
+  co_return done;
+}
+
+Task<Status> ReplicaSet::survey_disk() {
+  auto work = [&db = host_.db()] { return stored_replicas(db); };
+  auto listing = kv::on_lane<std::set<ShardId>>(*host_.storage.upkeep_lane, std::move(work));
+  const Result<std::set<ShardId>> ids = co_await std::move(listing);
+  if (!ids) co_return ids.error();
+  for (const ShardId id : *ids)
+    if (is_mine_(id)) stored_.insert(id);
+  surveyed_ = true;
+  co_return Status();
+}
+
+// The disk must have all that the replica's predecessor wrote.
+Task<void> ReplicaSet::settle(ShardId id) {
+  while (retired_.contains(id) && !retired_.at(id)->is_quiet() && !host_.closing)
+    co_await sleep_until(host_.parts.loop.clock(), host_.now() + quiet_poll);
+  retired_.erase(id);
+}
+
+Task<Status> ReplicaSet::open(ShardId id) {
+  const Assignment assignment = assigned_.at(id);
+  const std::uint64_t attachment = attachment_;
+  ReplicaOrder order{id,
+                     assignment.placement->group,
+                     assignment.placement->founders,
+                     host_.parts.self,
+                     assignment.view->epoch(),
+                     damaged_.contains(id),
+                     host_.parts.loop.random().next() | 1,
+                     host_.parts.log_bytes / assigned_.size() / 2};
+  stored_.insert(id);
+  auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
+  auto opening = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
+  Result<StoredReplica> stored = co_await std::move(opening);
+  if (order.damaged && is_reset(stored)) damaged_.erase(id);
+  if (!stored) co_return stored.error();
+  changed_ = true;
+  if (attachment != attachment_ || host_.closing || damaged_.contains(id)) co_return Status();
+  running_[id] = std::make_shared<Replica>(host_, id, assignment, std::move(*stored));
+  if (view_ != assignment.view) refresh();
+  on_change_();
+  co_return Status();
+}
+
+Task<Status> ReplicaSet::remove(ShardId id) {
+  if (damaged_.contains(id)) {
+    const ReplicaOrder order{
+        .id = id, .damaged = true, .nonce = host_.parts.loop.random().next() | 1};
+    auto reset = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
+    auto resetting = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(reset));
+    const Result<StoredReplica> stored = co_await std::move(resetting);
+    if (!is_reset(stored)) co_return stored.error();
+    damaged_.erase(id);
+  }
+  auto work = [&db = host_.db(), id, epoch = view_->epoch()] {
+    return delete_replica(db, id, epoch);
+  };
+  auto deleting = kv::on_lane<bool>(*host_.storage.upkeep_lane, std::move(work));
+  const Result<bool> deleted = co_await std::move(deleting);
+  if (!deleted) co_return deleted.error();
+  if (*deleted) stored_.erase(id);
+  co_return Status();
+}
+
+}  // namespace ouro::strong

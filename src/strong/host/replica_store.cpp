@@ -1,0 +1,332 @@
+#include "strong/host/replica_store.hpp"
+
+#include "base/coding.hpp"
+#include "raft/format.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <string>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+Error inconsistent_replica(const char* what) {
+  return {ErrorCode::corruption, std::string("a shard replica is corrupt: ") + what};
+}
+
+std::string shard_entry_key(ShardId id, raft::Index index) {
+  return log_key(id, raft::entry_key(index));
+}
+
+engine::Range shard_entries(ShardId id) {
+  return {shard_entry_key(id, 0), shard_entry_key(id, raft::number_max + 1)};
+}
+
+Result<raft::Entry> entry_at(ShardId id, const engine::Iterator& row) {
+  const auto index = raft::entry_index(row.key().substr(replica_prefix(id).size()));
+  if (!index) return inconsistent_replica("its log has a malformed key");
+  return raft::decode_entry(*index, SharedBytes(nullptr, row.value()));
+}
+
+/// Error not_found if the row is absent.
+Result<SharedBytes> log_row(engine::Db& db, ShardId id, std::string_view name) {
+  const auto row = db.get(shard_log_table, log_key(id, name));
+  if (!row) return row.error();
+  if (!*row) return Error{ErrorCode::not_found, "a shard replica lacks a record"};
+  return **row;
+}
+
+template <class Decode>
+auto log_record(engine::Db& db, ShardId id, std::string_view name, Decode decode)
+    -> decltype(decode(SharedBytes())) {
+  const Result<SharedBytes> row = log_row(db, id, name);
+  if (!row) return row.error();
+  return decode(*row);
+}
+
+bool is_lost_record(const Error& error) {
+  return error.code == ErrorCode::not_found || error.code == ErrorCode::corruption;
+}
+
+Status load_entries(engine::Db& db, const ReplicaOrder& order, StoredReplica& replica) {
+  const raft::Index snapshot = replica.raft.snapshot.index;
+  DiskPosition& position = replica.position;
+  position.first = snapshot + 1;
+  position.last = snapshot;
+  std::deque<raft::Entry> entries;
+  std::size_t bytes = 0;
+  const auto rows = db.scan(shard_log_table, shard_entries(order.id), {.fill_cache = false});
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+    Result<raft::Entry> entry = entry_at(order.id, *rows);
+    if (!entry) return entry.error();
+    if (entries.empty() && entry->index <= snapshot)
+      position.first = entry->index;
+    else if (entry->index != position.last + 1)
+      return inconsistent_replica("its log has a gap");
+    position.last = entry->index;
+    bytes += raft::cost(*entry);
+    entries.push_back(std::move(*entry));
+    for (; bytes > order.tail_bytes && entries.size() > 1 && position.last <= snapshot;
+         entries.pop_front())
+      bytes -= raft::cost(entries.front());
+  }
+  if (Status read = rows->status(); !read) return read;
+  const raft::Index applied = position.applied.index;
+  if (applied < snapshot || std::max(applied, replica.raft.hard.commit) > position.last)
+    return inconsistent_replica("its rows and its log contradict each other");
+  replica.raft.entries.assign(entries.begin(), entries.end());
+  replica.raft.applied = applied;
+  return {};
+}
+
+/// Fills in as much as it can read.
+Status load_replica(engine::Db& db, const ReplicaOrder& order, StoredReplica& replica) {
+  auto applied = log_record(db, order.id, applied_state_key, decode_applied_state);
+  if (!applied) return applied.error();
+  replica.position.applied = std::move(*applied);
+  const auto header = log_record(db, order.id, replica_header_key, decode_replica_header);
+  if (!header) return header.error();
+  replica.header = *header;
+  const auto hard = log_record(db, order.id, raft::hard_state_key, raft::decode_hard_state);
+  if (!hard) return hard.error();
+  replica.raft.hard = *hard;
+  if (replica.position.applied.index == 0) return {};  // it waits for a snapshot
+  auto snapshot = log_record(db, order.id, raft::snapshot_key, raft::decode_snapshot);
+  if (!snapshot) return snapshot.error();
+  replica.raft.snapshot = std::move(*snapshot);
+  return load_entries(db, order, replica);
+}
+
+/// Of the slots that a crash may have left, the lowest is complete.
+Result<RowSlot> lowest_slot(engine::Db& db, ShardId id) {
+  const auto rows = db.scan(shard_rows_table, replica_range(id));
+  rows->seek_to_first();
+  if (!rows->valid()) {
+    const Status read = rows->status();
+    return read || is_lost_record(read.error()) ? Result<RowSlot>(0u) : read.error();
+  }
+  return Reader(rows->key().substr(replica_prefix(id).size())).big32();
+}
+
+void discard_log(StoredReplica& replica, const ReplicaOrder& order) {
+  const AppliedState& applied = replica.position.applied;
+  if (applied.index != 0) {
+    replica.header.salvage_term = applied.term;
+    replica.header.salvage_index = applied.index;
+  }
+  const RowSlot slot = applied.slot;
+  const raft::GroupId group = std::max<raft::GroupId>(replica.raft.hard.group, order.group);
+  replica.raft = {};
+  replica.raft.hard.group = group;
+  replica.raft.hard.forgot = order.nonce;
+  replica.position = {};
+  replica.position.applied.slot = slot;
+}
+
+/// A new group begins with a snapshot of everything that the log here holds, committed or not.
+Status found_group(engine::Batch& batch, StoredReplica& replica, const ReplicaOrder& order) {
+  DiskPosition& position = replica.position;
+  const auto unapplied = std::ranges::find_if(replica.raft.entries, [&](const raft::Entry& entry) {
+    return entry.index > position.applied.index;
+  });
+  raft::Ready ready;
+  ready.last = position.last + 1;
+  ready.first = ready.last + 1;
+  const TurnWrites writes{{unapplied, replica.raft.entries.end()}, &ready};
+  Result<DiskPosition> staged = stage_turn(batch, order.id, position, writes);
+  if (!staged) return staged.error();
+  position = std::move(*staged);
+  AppliedState& applied = position.applied;
+  applied.index = ready.last;
+  applied.term = replica.raft.hard.term + 1;
+  applied.configuration = {order.founders, {}, {}};
+  applied.control.placement = 0;
+  replica.raft = {{order.group, applied.term, raft::no_node, applied.index},
+                  {applied.index, applied.term, applied.configuration, {}},
+                  {},
+                  applied.index};
+  batch.put(shard_log_table, log_key(order.id, raft::snapshot_key),
+            raft::encode_snapshot(replica.raft.snapshot));
+  return {};
+}
+
+Status commit_durably(engine::Db& db, engine::Batch batch) {
+  const auto written = db.commit_sync(std::move(batch), engine::Durability::disk);
+  return written ? Status() : Status(written.error());
+}
+
+Status save_records(engine::Db& db, engine::Batch batch, ShardId id, const StoredReplica& replica) {
+  batch.put(shard_log_table, log_key(id, replica_header_key),
+            encode_replica_header(replica.header));
+  batch.put(shard_log_table, log_key(id, raft::hard_state_key),
+            raft::encode_hard_state(replica.raft.hard));
+  batch.put(shard_log_table, log_key(id, applied_state_key),
+            encode_applied_state(replica.position.applied));
+  return commit_durably(db, std::move(batch));
+}
+
+/// Loads the replica. If it is absent or damaged, the result is one that waits for a snapshot.
+Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& order) {
+  StoredReplica replica;
+  const Status loaded = load_replica(*disk.db, order, replica);
+  if (!loaded && !is_lost_record(loaded.error())) return loaded.error();
+  if (loaded && !order.damaged && replica.header.disk.content == disk.identity.content)
+    return replica;
+  if (!loaded && replica.position.applied.index == 0) {
+    const Result<RowSlot> slot = lowest_slot(*disk.db, order.id);
+    if (!slot) return slot.error();
+    replica.position.applied.slot = *slot;
+  }
+  replica.raft.hard.group = 0;  // whether this node founds is for its mark to say
+  ReplicaOrder before = order;
+  before.group = 0;
+  discard_log(replica, before);
+  replica.header.disk = disk.identity;
+  if (Status saved = save_records(*disk.db, {}, order.id, replica); !saved) return saved.error();
+  return replica;
+}
+
+Status clear_leftovers(engine::Db& db, ShardId id, const AppliedState& applied) {
+  const engine::Range all = replica_range(id), kept = slot_range(id, applied.slot);
+  if (Status done = clear_range(db, shard_rows_table, {all.start, kept.start}); !done) return done;
+  if (Status done = clear_range(db, shard_rows_table, {kept.end, all.end}); !done) return done;
+  return applied.index == 0 ? clear_range(db, shard_log_table, shard_entries(id)) : Status();
+}
+
+}  // namespace
+
+Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& order) {
+  Result<StoredReplica> replica = load_or_reset(disk, order);
+  if (!replica) return replica;
+  if (Status cleared = clear_leftovers(*disk.db, order.id, replica->position.applied); !cleared)
+    return cleared.error();
+  const std::string mark = "founded/" + replica_prefix({order.group, order.id.shard});
+  const auto marked = disk.meta->get(disk.marks_table, mark);
+  if (!marked) return marked.error();
+  const bool founds = std::ranges::binary_search(order.founders, order.self) && !*marked &&
+                      order.group > disk.founded_up_to;
+
+  engine::Batch batch;
+  raft::HardState& hard = replica->raft.hard;
+  const bool new_group = hard.group < order.group;
+  if (new_group && founds) {
+    if (Status founded = found_group(batch, *replica, order); !founded) return founded.error();
+  } else if (new_group) {
+    discard_log(*replica, order);
+  } else if (replica->header.disk != disk.identity) {
+    hard.forgot = order.nonce;
+    if (hard.vote == raft::no_node) hard.vote = order.self;  // it may have voted in this term
+  }
+  if (new_group || replica->header.disk != disk.identity) {
+    replica->header.disk = disk.identity;
+    replica->header.epoch = std::max(replica->header.epoch, order.epoch);
+    Status saved = save_records(*disk.db, std::move(batch), order.id, *replica);
+    if (saved) saved = clear_leftovers(*disk.db, order.id, replica->position.applied);
+    if (!saved) return saved.error();
+  }
+  if (founds) {
+    engine::Batch marking;
+    marking.put(disk.marks_table, mark, std::string_view("\1"));
+    if (Status saved = commit_durably(*disk.meta, std::move(marking)); !saved) return saved.error();
+  }
+  return replica;
+}
+
+Result<std::set<ShardId>> stored_replicas(engine::Db& db) {
+  std::set<ShardId> ids;
+  for (const engine::TableId table : {shard_log_table, shard_rows_table}) {
+    const auto rows = db.scan(table, {});
+    for (rows->seek_to_first(); rows->valid();) {
+      const std::optional<ShardId> id = replica_of_key(rows->key());
+      if (!id) return inconsistent_replica("a key belongs to no shard");
+      ids.insert(*id);
+      rows->seek(replica_range(*id).end);
+    }
+    if (Status read = rows->status(); !read) return read.error();
+  }
+  return ids;
+}
+
+Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch) {
+  const auto header = log_record(db, id, replica_header_key, decode_replica_header);
+  const auto applied = log_record(db, id, applied_state_key, decode_applied_state);
+  if (!header && !is_lost_record(header.error())) return header.error();
+  if (!applied && !is_lost_record(applied.error())) return applied.error();
+  if ((header && header->epoch > epoch) || (applied && applied->control.placement > epoch))
+    return false;
+  // The log goes first: rows without it are garbage, but a log without its rows looks intact.
+  for (const engine::TableId table : {shard_log_table, shard_rows_table})
+    if (Status done = clear_range(db, table, replica_range(id)); !done) return done.error();
+  return true;
+}
+
+Status clear_range(engine::Db& db, engine::TableId table, const engine::Range& range) {
+  {
+    const auto rows = db.scan(table, range, {.fill_cache = false});
+    rows->seek_to_first();
+    if (!rows->valid() && rows->status()) return {};
+  }
+  return db.drop_range(table, range);
+}
+
+Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Index from,
+                                          raft::Index to, std::size_t bytes_max) {
+  std::vector<raft::Entry> entries;
+  std::size_t bytes = 0;
+  const auto rows =
+      db.scan(shard_log_table, {shard_entry_key(id, from), shard_entry_key(id, to + 1)},
+              {.fill_cache = false});
+  for (rows->seek_to_first(); rows->valid() && bytes < bytes_max; rows->next()) {
+    Result<raft::Entry> entry = entry_at(id, *rows);
+    if (!entry) return entry.error();
+    if (entry->index != from + entries.size()) break;
+    bytes += raft::cost(*entry);
+    entries.push_back(std::move(*entry));
+  }
+  if (Status read = rows->status(); !read) return read.error();
+  if (entries.empty()) return inconsistent_replica("its log has a gap");
+  return entries;
+}
+
+Result<DiskPosition> stage_turn(engine::Batch& batch, ShardId id, DiskPosition position,
+                                const TurnWrites& writes) {
+  const raft::Index applied_before = position.applied.index;
+  const std::string prefix = slot_prefix(id, position.applied.slot);
+  for (const raft::Entry& entry : writes.committed) {
+    Status applied = advance_applied(position.applied, entry);
+    if (applied && entry.kind == raft::EntryKind::command)
+      applied = stage_rows(batch, prefix, entry.data);
+    if (!applied) return applied.error();
+  }
+  if (const raft::Ready* const ready = writes.ready) {
+    raft::Index first = ready->first;
+    if (ready->snapshot && ready->snapshot->index > position.applied.index) {
+      Result<AppliedState> installed = decode_applied_state(ready->snapshot->state);
+      if (!installed) return installed.error();
+      position.applied = std::move(*installed);
+    } else if (writes.keep_from != 0) {
+      first = std::max(position.first, std::min(first, writes.keep_from));
+    }
+    if (ready->hard)
+      batch.put(shard_log_table, log_key(id, raft::hard_state_key),
+                raft::encode_hard_state(*ready->hard));
+    if (ready->snapshot)
+      batch.put(shard_log_table, log_key(id, raft::snapshot_key),
+                raft::encode_snapshot(*ready->snapshot));
+    for (raft::Index index = position.first; index < first && index <= position.last; ++index)
+      batch.remove(shard_log_table, shard_entry_key(id, index));
+    for (raft::Index index = std::max(first, ready->last + 1); index <= position.last; ++index)
+      batch.remove(shard_log_table, shard_entry_key(id, index));
+    for (const raft::Entry& entry : ready->entries)
+      batch.put(shard_log_table, shard_entry_key(id, entry.index), raft::encode_entry(entry));
+    position.first = first;
+    position.last = ready->last;
+  }
+  if (position.applied.index != applied_before)
+    batch.put(shard_log_table, log_key(id, applied_state_key),
+              encode_applied_state(position.applied));
+  return position;
+}
+
+}  // namespace ouro::strong

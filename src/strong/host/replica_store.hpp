@@ -1,0 +1,77 @@
+// How one shard replica is kept in the `strong` database: loading, founding, resetting, deleting,
+// and the changes of each turn. All but stage_turn() block, so they run on a lane.
+#pragma once
+
+#include "raft/core.hpp"
+#include "strong/host/shard_format.hpp"
+
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+namespace ouro::strong {
+
+/// The databases of a node, and what `meta` says about the other one.
+struct ShardDisk {
+  engine::Db* db = nullptr;
+  engine::Db* meta = nullptr;
+  engine::TableId marks_table = 0;  ///< In `meta`: has a row for each group that was founded here.
+  DiskIdentity identity{};
+  /// Groups up to this era count as founded here, because their marks may be lost.
+  Era founded_up_to = 0;
+};
+
+/// What is on disk, or queued for it.
+struct DiskPosition {
+  AppliedState applied{};
+  raft::Index first = 1;  ///< The stored entries. `first` may be before the log in memory.
+  raft::Index last = 0;
+};
+
+struct StoredReplica {
+  ReplicaHeader header{};
+  raft::Stored raft{};
+  DiskPosition position{};
+};
+
+struct ReplicaOrder {
+  ShardId id{};
+  Era group = 0;
+  std::vector<NodeId> founders{};
+  NodeId self{};
+  Epoch epoch = 0;             ///< Of the view that says all this.
+  bool damaged = false;        ///< Some of its entries or rows are unreadable.
+  std::uint64_t nonce = 1;     ///< Random and not 0: raft::HardState::forgot, if that is needed.
+  std::size_t tail_bytes = 0;  ///< How much of the log before the snapshot to load.
+};
+
+/// Loads the replica and durably brings it in line with `order`. A founder founds a group once;
+/// every other replica that is empty, damaged or of an earlier group starts as `forgot`, and keeps
+/// its rows until a snapshot replaces them. Errors: unsupported, the engine's.
+Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& order);
+
+/// The replicas of which anything is stored.
+Result<std::set<ShardId>> stored_replicas(engine::Db& db);
+/// Deletes the replica unless it has seen a later epoch than `epoch`. Returns whether it did.
+Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch);
+/// Db::drop_range(), which is skipped if the range is empty already.
+Status clear_range(engine::Db& db, engine::TableId table, const engine::Range& range);
+
+/// Reads consecutive entries from `from` to at most `to`, until `bytes_max` is reached. Error
+/// corruption if one is missing.
+Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Index from,
+                                          raft::Index to, std::size_t bytes_max);
+
+struct TurnWrites {
+  std::span<const raft::Entry> committed{};
+  const raft::Ready* ready = nullptr;
+  raft::Index keep_from = 0;  ///< A stream still needs the entries from here on; 0: none does.
+};
+
+/// Adds the rows of the committed entries, then the Ready, to `batch`, and returns the position
+/// after it. A snapshot beyond the applied index carries an AppliedState, which switches the slot.
+Result<DiskPosition> stage_turn(engine::Batch& batch, ShardId id, DiskPosition position,
+                                const TurnWrites& writes);
+
+}  // namespace ouro::strong

@@ -1,0 +1,173 @@
+#include "strong/host/shard_format.hpp"
+
+#include "base/coding.hpp"
+#include "raft/format.hpp"
+
+#include <limits>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr char shard_record_version = 1;
+constexpr char rows_command_kind = 1;
+constexpr char control_command_kind = 2;
+constexpr std::size_t replica_prefix_size = 5;
+
+Error damaged_shard_record(const char* what) {
+  return {ErrorCode::corruption, std::string(what) + " of a shard replica is corrupt"};
+}
+
+Error later_shard_record(const char* what) {
+  return {ErrorCode::unsupported,
+          std::string(what) + " of a shard replica has an unknown format: start a newer ouro"};
+}
+
+void put_control(std::string& out, const ControlState& control) {
+  put_varint(out, control.placement);
+  put_varint(out, control.era);
+  put_varint(out, control.recovered_era);
+  put_varint(out, control.sealed ? 1 : 0);
+}
+
+ControlState read_control(Reader& reader) {
+  ControlState control;
+  control.placement = reader.varint();
+  control.era = static_cast<Era>(reader.varint_up_to(cluster::era_max));
+  control.recovered_era = static_cast<Era>(reader.varint_up_to(cluster::era_max));
+  control.sealed = reader.varint_up_to(1) == 1;
+  return control;
+}
+
+}  // namespace
+
+std::vector<engine::TableSpec> shard_tables() { return {{"log", false}, {"rows", false}}; }
+
+std::string replica_prefix(ShardId id) {
+  std::string prefix;
+  put_big32(prefix, id.bucket);
+  prefix.push_back(static_cast<char>(id.shard));
+  return prefix;
+}
+
+std::optional<ShardId> replica_of_key(std::string_view key) {
+  if (key.size() < replica_prefix_size) return std::nullopt;
+  const ShardId id{load_big32(key.data()), static_cast<unsigned char>(key[4])};
+  return id.shard < cluster::shards_max ? std::optional(id) : std::nullopt;
+}
+
+engine::Range replica_range(ShardId id) {
+  return {replica_prefix(id), replica_prefix({id.bucket, id.shard + 1})};
+}
+
+std::string slot_prefix(ShardId id, RowSlot slot) {
+  std::string prefix = replica_prefix(id);
+  put_big32(prefix, slot);
+  return prefix;
+}
+
+engine::Range slot_range(ShardId id, RowSlot slot) {
+  return {slot_prefix(id, slot), slot_prefix(id, slot + 1)};
+}
+
+std::string log_key(ShardId id, std::string_view name) { return replica_prefix(id).append(name); }
+
+std::string encode_applied_state(const AppliedState& state) {
+  std::string out(1, shard_record_version);
+  put_varint(out, state.index);
+  put_varint(out, state.term);
+  put_sized(out, raft::encode_configuration(state.configuration));
+  put_control(out, state.control);
+  put_varint(out, state.slot);
+  return out;
+}
+
+Result<AppliedState> decode_applied_state(std::string_view bytes) {
+  Reader reader(bytes);
+  if (reader.fixed<std::uint8_t>() > shard_record_version)
+    return later_shard_record("the applied state");
+  AppliedState state;
+  state.index = reader.varint_up_to(raft::number_max);
+  state.term = reader.varint_up_to(raft::number_max);
+  auto configuration = raft::decode_configuration(reader.sized());
+  state.control = read_control(reader);
+  state.slot = static_cast<RowSlot>(reader.varint_up_to(std::numeric_limits<RowSlot>::max()));
+  if (!reader.finished() || !configuration) return damaged_shard_record("the applied state");
+  state.configuration = std::move(*configuration);
+  return state;
+}
+
+std::string encode_replica_header(const ReplicaHeader& header) {
+  std::string out(1, shard_record_version);
+  put_fixed(out, header.disk.promises);
+  put_fixed(out, header.disk.content);
+  put_varint(out, header.epoch);
+  put_varint(out, header.salvage_term);
+  put_varint(out, header.salvage_index);
+  return out;
+}
+
+Result<ReplicaHeader> decode_replica_header(std::string_view bytes) {
+  Reader reader(bytes);
+  if (reader.fixed<std::uint8_t>() > shard_record_version) return later_shard_record("the header");
+  ReplicaHeader header;
+  header.disk.promises = reader.fixed<std::uint64_t>();
+  header.disk.content = reader.fixed<std::uint64_t>();
+  header.epoch = reader.varint();
+  header.salvage_term = reader.varint_up_to(raft::number_max);
+  header.salvage_index = reader.varint_up_to(raft::number_max);
+  if (!reader.finished()) return damaged_shard_record("the header");
+  return header;
+}
+
+std::string control_command(const ControlState& control) {
+  std::string command(1, control_command_kind);
+  put_control(command, control);
+  return command;
+}
+
+std::string empty_rows_command() { return {rows_command_kind}; }
+
+void append_row_change(std::string& command, std::string_view key,
+                       std::optional<std::string_view> value) {
+  put_sized(command, key);
+  put_varint(command, value ? value->size() + 1 : 0);
+  if (value) command.append(*value);
+}
+
+Status stage_rows(engine::Batch& batch, std::string_view prefix, std::string_view command) {
+  if (!command.starts_with(rows_command_kind)) return {};
+  Reader reader(command.substr(1));
+  std::string key(prefix);
+  while (!reader.finished()) {
+    key.resize(prefix.size());
+    key.append(reader.sized());
+    const std::uint64_t size = reader.varint_up_to(engine::value_size_max);
+    const std::string_view value = reader.bytes(size == 0 ? 0 : size - 1);
+    if (!reader.ok() || key.size() > engine::key_size_max) return damaged_shard_record("a command");
+    if (size == 0)
+      batch.remove(shard_rows_table, key);
+    else
+      batch.put(shard_rows_table, key, value);
+  }
+  return {};
+}
+
+Status advance_applied(AppliedState& state, const raft::Entry& entry) {
+  const std::string_view data = entry.data.view();
+  if (entry.kind == raft::EntryKind::configuration) {
+    auto configuration = raft::decode_configuration(data);
+    if (!configuration) return damaged_shard_record("a configuration");
+    state.configuration = std::move(*configuration);
+  } else if (entry.kind == raft::EntryKind::command && !data.starts_with(rows_command_kind)) {
+    if (!data.starts_with(control_command_kind)) return later_shard_record("a command");
+    Reader reader(data.substr(1));
+    state.control = read_control(reader);
+    if (!reader.finished()) return damaged_shard_record("a command");
+  }
+  state.index = entry.index;
+  state.term = entry.term;
+  return {};
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,60 @@
+// What a replica does while it leads: it logs what the metadata says, runs the machine, changes the
+// members and reports back.
+#pragma once
+
+#include "cluster/state/commands.hpp"
+#include "strong/host/replica.hpp"
+#include "strong/host/shard_members.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+
+namespace ouro::strong {
+
+/// Lives for one term, on the host's loop. Owned by its replica.
+class ShardLeader {
+ public:
+  explicit ShardLeader(Replica& replica);
+
+  void tick();
+  void advance();
+  void stop();
+
+  raft::Term term() const { return term_; }
+  /// Null before earlier terms are applied, once the shard is sealed, and while the leadership is
+  /// being given up.
+  LeaderTerm* serving_term() const { return draining_ ? nullptr : machine_.get(); }
+  /// Wanted voters that do not vote, or have not kept up for some seconds.
+  unsigned missing_voters() const;
+
+ private:
+  ControlState wanted_control() const;
+  bool log_control();
+  void start_machine();
+  GroupSigns group_signs();
+  void look_at_members();
+  void drain(NodeId successor);
+  void finish_draining();
+  void report(bool sealed);
+
+  Replica& replica_;
+  HostContext& host_;
+  raft::Core& core_;
+  const raft::Term term_;
+  const Instant began_;
+  std::shared_ptr<LeaderTerm> machine_;
+  raft::Index control_index_ = 0;  // of the last control command that it proposed
+
+  struct Draining {
+    Instant since;
+    NodeId successor;  ///< 0: the term ends for a new era or a seal.
+    bool transferred = false;
+  };
+  std::optional<Draining> draining_;
+  Instant next_look_, next_transfer_, next_report_;
+  raft::Index earlier_commit_ = 0;  // at the last look
+  std::map<NodeId, Instant> caught_up_at_;
+};
+
+}  // namespace ouro::strong

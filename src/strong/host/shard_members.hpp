@@ -1,0 +1,39 @@
+// Decides the next step of a shard's leader towards the voters that the metadata wants. Pure.
+#pragma once
+
+#include "raft/types.hpp"
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+namespace ouro::strong {
+
+struct MemberSigns {
+  bool forgot = false;
+  bool caught_up = false;  ///< It responds, and has what was committed a moment ago.
+  bool declines = false;   ///< It should not lead: its disk is full, or it is shutting down.
+};
+
+struct GroupSigns {
+  NodeId self{};
+  raft::Configuration configuration{};      ///< Committed and not joint.
+  std::vector<NodeId> wanted{};             ///< The preferred leader first.
+  std::map<NodeId, MemberSigns> members{};  ///< The leader too.
+  bool may_yield = false;  ///< It has led long enough to give way to the preferred leader.
+};
+
+struct MemberStep {
+  enum class Kind : std::uint8_t { none, change, transfer };
+  Kind kind = Kind::none;
+  raft::Members members{};  ///< To change to.
+  NodeId successor{};       ///< To transfer to.
+  bool settled = false;     ///< The members are exactly the wanted voters.
+};
+
+/// Voters that forgot become learners. Wanted nodes are added as learners and promoted once they
+/// have caught up. Others are removed only when all wanted ones vote. A leader never removes
+/// itself, but transfers its leadership first.
+MemberStep next_member_step(const GroupSigns& group);
+
+}  // namespace ouro::strong

@@ -1,0 +1,94 @@
+// The peer messages of strong buckets. docs/formats.md, "Shard messages", describes the bytes.
+#pragma once
+
+#include "raft/packet.hpp"
+#include "runtime/message.hpp"
+#include "strong/host/shard_format.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace ouro::strong {
+
+/// Values of Message::kind. Every request is answered by a `reply`.
+enum class ShardMessage : std::uint16_t {
+  packets = 220,  ///< Raft packets of any shards.
+  call = 221,     ///< A request for a shard's machine.
+  chunk = 222,    ///< A part of a snapshot stream.
+  survey = 223,   ///< Asks about a node's replicas of one bucket.
+  barrier = 224,  ///< Waits until a node has applied an epoch.
+  reply = 225,
+};
+constexpr bool is_shard_message(std::uint16_t kind) { return kind >= 220 && kind <= 229; }
+
+struct ShardPacket {
+  ShardId id{};
+  raft::Packet packet{};
+};
+
+struct PacketBundle {
+  bool declines = false;  ///< The sender should not be made a leader.
+  std::vector<ShardPacket> packets{};
+};
+
+struct ShardCall {
+  ShardId id{};
+  SharedBytes request{};
+};
+
+struct StreamChunk {
+  ShardId id{};
+  Era group = 0;
+  raft::Term term = 0;                ///< The sender's.
+  std::uint64_t stream = 0;           ///< Random.
+  std::uint64_t sequence = 0;         ///< From 0.
+  SharedBytes rows{};                 ///< A rows command.
+  std::optional<AppliedState> end{};  ///< In the last chunk: what the rows amount to.
+};
+
+struct EpochBarrier {
+  Epoch epoch = 0;
+  bool drain = false;  ///< Also wait for eventually consistent writes that were accepted before.
+};
+
+/// What a replica says about itself.
+struct ReplicaSurvey {
+  unsigned shard = 0;
+  Era group = 0;
+  bool serves = false;  ///< It leads and accepts requests, or is sealed.
+  bool forgot = false;
+  raft::Term term = 0;
+  /// The end of its log. If `intact` is false: of the rows that it kept when it lost the log.
+  raft::Term last_term = 0;
+  raft::Index last = 0;
+  bool intact = false;
+  raft::Configuration configuration{};
+  std::optional<std::uint64_t> bytes{};
+  std::uint64_t prepared = 0;
+};
+
+struct ShardReply {
+  Result<SharedBytes> result = SharedBytes();
+  NodeId leader{};  ///< With the error not_leader: a hint, or 0.
+};
+
+Message to_message(const PacketBundle& bundle);
+Message to_message(const ShardCall& call);
+Message to_message(const StreamChunk& chunk);
+Message to_message(const EpochBarrier& barrier);
+Message to_message(const ShardReply& reply);
+Message survey_message(Era bucket);
+std::string encode_surveys(const std::vector<ReplicaSurvey>& surveys);
+
+// Each returns nothing for malformed bytes.
+std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& message);
+std::optional<ShardCall> read_call(const Message& message);
+std::optional<StreamChunk> read_chunk(const Message& message);
+std::optional<EpochBarrier> read_barrier(const Message& message);
+std::optional<Era> read_survey_request(const Message& message);
+std::optional<std::vector<ReplicaSurvey>> decode_surveys(std::string_view bytes);
+/// Passes a transport error on. A malformed reply becomes connection_lost.
+ShardReply read_reply(const Result<Message>& message);
+
+}  // namespace ouro::strong

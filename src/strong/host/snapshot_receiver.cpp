@@ -1,0 +1,110 @@
+#include "strong/host/snapshot_receiver.hpp"
+
+#include "runtime/reply.hpp"
+#include "strong/host/replica.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration stream_silence_max = std::chrono::seconds(30);
+constexpr Duration engine_busy_pause = std::chrono::milliseconds(20);
+constexpr unsigned engine_busy_attempts = 250;
+
+}  // namespace
+
+Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
+  HostContext& host = replica_.host();
+  if (replica_.is_stopped() || chunk.group != replica_.group() ||
+      chunk.term < replica_.core().term())
+    co_return Error{ErrorCode::stale_epoch, "the replica is in another group or term"};
+  if (writing_) co_return Error{ErrorCode::busy, "the replica is writing another chunk"};
+  if (!host.writable && host.writable.error().code == ErrorCode::no_space) co_return host.writable;
+  if (chunk.sequence == 0) {
+    abandon();
+    stream_ = Stream{chunk.stream, 0, ++last_slot_};
+  }
+  if (!stream_ || stream_->id != chunk.stream || stream_->next != chunk.sequence)
+    co_return Error{ErrorCode::stale_epoch, "the stream was abandoned"};
+  engine::Batch batch;
+  Status done = stage_rows(batch, slot_prefix(replica_.id(), stream_->slot), chunk.rows);
+  if (done && !batch.empty()) {
+    writing_ = true;
+    done = co_await write(std::move(batch));
+    writing_ = false;
+  }
+  if (!done || replica_.is_stopped()) {
+    abandon();
+    co_return done ? Status(Error{ErrorCode::closed, "the replica has stopped"}) : done;
+  }
+  ++stream_->next;
+  stream_->heard = host.now();
+  if (chunk.end) install(from, chunk);
+  co_return Status();
+}
+
+// Not synced: the batch that switches the slot is, and it comes later in the engine's log.
+Task<Status> SnapshotReceiver::write(engine::Batch batch) {
+  HostContext& host = replica_.host();
+  auto start = [&host, &batch](Reply<Status> reply) {
+    const auto shared = std::make_shared<Reply<Status>>(std::move(reply));
+    const Status queued = host.db().commit(
+        batch, engine::Durability::os, [shared](const Result<engine::Sequence>& written) {
+          (*shared)(written ? Status() : Status(written.error()));
+        });
+    if (!queued) (*shared)(queued);
+  };
+  for (unsigned attempt = 1;; ++attempt) {
+    auto writing = await_reply<Status>(start);
+    const Status written = co_await std::move(writing);
+    if (written || written.error().code != ErrorCode::busy || attempt == engine_busy_attempts)
+      co_return written;
+    co_await sleep_until(host.parts.loop.clock(), host.now() + engine_busy_pause);
+    if (replica_.is_stopped()) co_return written;
+  }
+}
+
+void SnapshotReceiver::install(NodeId from, StreamChunk& chunk) {
+  AppliedState& state = *chunk.end;
+  state.slot = stream_->slot;
+  const SharedBytes descriptor(encode_applied_state(state));
+  raft::Packet packet;
+  packet.kind = raft::PacketKind::install_snapshot;
+  packet.from = from;
+  packet.to = replica_.host().parts.self;
+  packet.group = chunk.group;
+  packet.term = chunk.term;
+  packet.snapshot = {state.index, state.term, state.configuration, descriptor};
+  replica_.step(std::move(packet));
+  replica_.host().request_turn(replica_.id());
+  // The core declines a snapshot that its log already covers.
+  if (replica_.core().log().snapshot().state.view() != descriptor.view()) return abandon();
+  stream_.reset();
+  ++replica_.host().counters.snapshots_received;
+}
+
+void SnapshotReceiver::tick() {
+  if (stream_ && !writing_ && replica_.host().now() - stream_->heard >= stream_silence_max)
+    abandon();
+}
+
+void SnapshotReceiver::switched(RowSlot slot) {
+  drop({replica_prefix(replica_.id()), slot_prefix(replica_.id(), slot)});
+}
+
+void SnapshotReceiver::abandon() {
+  if (stream_ && !replica_.is_stopped()) drop(slot_range(replica_.id(), stream_->slot));
+  stream_.reset();
+}
+
+// What an error leaves behind is dropped when the replica is opened next.
+void SnapshotReceiver::drop(engine::Range range) {
+  HostContext& host = replica_.host();
+  host.storage.upkeep_lane->post([&db = host.db(), range = std::move(range)] {
+    static_cast<void>(clear_range(db, shard_rows_table, range));
+  });
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,47 @@
+// Writes a snapshot stream into a fresh slot of rows, and gives its end to the Raft core.
+#pragma once
+
+#include "runtime/task.hpp"
+#include "strong/host/shard_wire.hpp"
+
+#include <cstdint>
+#include <optional>
+
+namespace ouro::strong {
+
+class Replica;
+
+/// For use on the host's loop. Owned by its replica, which the caller of receive() keeps alive.
+class SnapshotReceiver {
+ public:
+  SnapshotReceiver(Replica& replica, RowSlot current) : replica_(replica), last_slot_(current) {}
+
+  /// The first chunk of a stream abandons any other. After an error the sender starts again.
+  Task<Status> receive(NodeId from, StreamChunk chunk);
+  /// Abandons a stream that has stalled.
+  void tick();
+  /// The switch to `slot` is durable, so the slots before it can go.
+  void switched(RowSlot slot);
+  /// Whether a chunk is being written.
+  bool is_busy() const { return writing_; }
+
+ private:
+  struct Stream {
+    std::uint64_t id = 0;
+    std::uint64_t next = 0;
+    RowSlot slot = 0;
+    Instant heard{};
+  };
+
+  Task<Status> write(engine::Batch batch);
+  void install(NodeId from, StreamChunk& chunk);
+  void abandon();
+  void drop(engine::Range range);
+
+  Replica& replica_;
+  RowSlot last_slot_;
+  std::optional<Stream> stream_;
+  bool writing_ = false;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,53 @@
+// The requests that a leader has accepted and not yet responded to.
+#pragma once
+
+#include "strong/leader/journal.hpp"
+#include "strong/model/messages.hpp"
+
+#include <cstdint>
+#include <map>
+
+namespace ouro::strong {
+
+struct CallHandle {
+  std::uint64_t id = 0;  ///< 0: no caller; responses are dropped.
+  Instant deadline{};    ///< Somewhat before the caller's, so that a refusal still reaches it.
+};
+
+/// Sends each response once it is safe to, and settles the remaining calls when the term ends.
+class Calls {
+ public:
+  explicit Calls(Journal& journal) : journal_(journal) {}
+
+  CallHandle open(Respond respond, std::size_t size, Instant now, Instant deadline);
+  /// Whether open calls take up so much memory that new work should be refused.
+  bool full() const;
+
+  /// For a response that reveals nothing, or whose barrier has passed.
+  void respond(CallHandle call, const ShardResponse& response);
+  /// Records that the call's outcome is unknown if the term ends with `ticket` proposed.
+  void depends_on(CallHandle call, Ticket ticket);
+  /// Responds once the call's write, `ticket`, has committed.
+  void respond_written(CallHandle call, Ticket ticket, const ShardResponse& response);
+  /// Responds after Journal::confirm().
+  void respond_read(CallHandle call, Ticket seen, const ShardResponse& response);
+
+  /// Ends all calls. Tickets after `proposed` are certainly lost.
+  void stop(Ticket proposed);
+
+ private:
+  struct OpenCall {
+    Respond respond;
+    std::size_t size = 0;
+    Ticket ticket = 0;
+  };
+
+  void finish(std::uint64_t id, SharedBytes response);
+
+  Journal& journal_;
+  std::map<std::uint64_t, OpenCall> open_;
+  std::uint64_t last_id_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace ouro::strong

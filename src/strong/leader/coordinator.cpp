@@ -1,0 +1,182 @@
+#include "strong/leader/coordinator.hpp"
+
+#include "cluster/state/view.hpp"
+#include "strong/model/commit.hpp"
+#include "strong/model/encoding.hpp"
+
+#include <iterator>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// Keys of an ended lease that one transaction deletes. It keeps the decision within one write.
+constexpr std::size_t lease_keys_per_attempt = 200;
+constexpr Duration abort_timeout = std::chrono::seconds(2);
+
+}  // namespace
+
+void Coordinator::execute(CallHandle call, TxnCall request, TxnPlan plan) {
+  if (plan.traits.writes)
+    if (auto failure = term_.journal.check_writable(plan.traits.grows))
+      return term_.calls.respond(call, *failure);
+  Attempt attempt{call, std::move(request), std::move(plan)};
+  // The common case needs no holds: nothing can happen between its read and its write.
+  const ReadSet& reads = attempt.plan.shards[0].reads;
+  if (attempt.plan.shards.size() == 1 && term_.holds.is_free(reads)) {
+    if (Result<SeenRows> seen = term_.reader.try_read(reads)) {
+      attempt.seen = seen->ticket;
+      attempt.reads.push_back(std::move(seen->read));
+      return decide(std::move(attempt));
+    }
+  }
+  start(std::move(attempt));
+}
+
+void Coordinator::tidy_lease(Revision lease, Instant deadline, UniqueFunction<void(bool)> done) {
+  std::vector<NamedKey> keys;
+  bool ended = false;
+  if (const auto found = term_.leases.records().find(lease);
+      found != term_.leases.records().end()) {
+    ended = found->second.row.ended;
+    for (const std::string& key : found->second.keys) {
+      if (ended && keys.size() == lease_keys_per_attempt) break;
+      keys.push_back({key, ended, false});
+    }
+  }
+  const TxnTraits traits{.writes = ended, .uses_leases = true};
+  start({.call = {0, deadline},
+         .plan = plan_keys(std::move(keys), traits, term_.layout),
+         .lease = lease,
+         .done = std::move(done)});
+}
+
+void Coordinator::inquire(CallHandle call, const InquireCall& inquiry) {
+  // After a recovery, a leader of the old group may be asked about an attempt of the new one.
+  const bool running =
+      running_.contains(inquiry.attempt) || inquiry.attempt.era > term_.host.facts().era;
+  if (!is_aborted(inquiry, running, delivery_.find(inquiry.attempt)))
+    return term_.calls.respond(call, Verdict{false});
+  term_.calls.respond_read(call, term_.journal.last(), Verdict{true});
+}
+
+void Coordinator::start(Attempt attempt) {
+  const UniqueId id = attempt.id = term_.next_id();
+  attempt.hold = term_.holds.acquire(claims_of(attempt.plan.shards[0].reads), attempt.call.deadline,
+                                     [this, id](bool granted) {
+                                       if (!granted) return fail(take(id), holds_timed_out());
+                                       read_home(id);
+                                     });
+  running_.emplace(id, std::move(attempt));
+}
+
+void Coordinator::read_home(const UniqueId& id) {
+  term_.reader.read(running_.at(id).plan.shards[0].reads, [this, id](Result<SeenRows> seen) {
+    if (!seen) return fail(take(id), storage_failure(seen.error()));
+    running_.at(id).seen = seen->ticket;
+    gathered(id, std::move(seen->read));
+  });
+}
+
+void Coordinator::gathered(const UniqueId& id, ShardRead read) {
+  Attempt& attempt = running_.at(id);
+  attempt.reads.push_back(std::move(read));
+  if (attempt.reads.back().receipt || attempt.reads.size() == attempt.plan.shards.size())
+    decide(take(id));
+  else
+    prepare_next(attempt);
+}
+
+void Coordinator::prepare_next(Attempt& attempt) {
+  const ShardPlan& next = attempt.plan.shards[attempt.asked++];
+  auto prepared = [this, id = attempt.id, shard = next.shard,
+                   keys = next.reads.keys.size()](ShardResponse response) {
+    auto* const read = std::get_if<ShardRead>(&response);
+    if (read != nullptr && read->keys.size() == keys) return gathered(id, std::move(*read));
+    fail(take(id), participant_failure(shard, std::move(response)));
+  };
+  term_.effects.send(next.shard, PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows},
+                     attempt.call.deadline, std::move(prepared));
+}
+
+Coordinator::Attempt Coordinator::take(const UniqueId& id) {
+  Attempt attempt = std::move(running_.extract(id).mapped());
+  term_.holds.release(attempt.hold);  // its waiters run only after the caller has returned
+  return attempt;
+}
+
+void Coordinator::fail(Attempt attempt, const Failure& failure) {
+  abort(attempt);
+  term_.calls.respond(attempt.call, failure);
+  if (attempt.done) attempt.done(false);
+}
+
+void Coordinator::decide(Attempt attempt) {
+  if (attempt.plan.traits.writes) attempt.reads[0].revision = term_.journal.next_revision();
+  const cluster::BucketProperties& bucket = term_.host.properties();
+  const Environment environment{term_.leases, term_.locks, bucket.value_max, bucket.ttl_seconds,
+                                attempt.request.wall};
+  Evaluation evaluation =
+      attempt.lease != 0 ? evaluate_lease_keys(attempt.lease, attempt.plan, attempt.reads)
+                         : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);
+  if (evaluation.full_lease != 0 && !attempt.pruned)
+    return prune_and_retry(std::move(attempt), evaluation.full_lease);
+
+  if (evaluation.has_effect()) {
+    const Ticket ticket = log_decision(attempt.id, evaluation);
+    term_.calls.respond_written(attempt.call, ticket, response_of(std::move(evaluation.outcome)));
+  } else {
+    abort(attempt);
+    const Ticket seen = attempt.plan.traits.uses_leases ? term_.journal.last() : attempt.seen;
+    term_.calls.respond_read(attempt.call, seen, response_of(std::move(evaluation.outcome)));
+  }
+  if (attempt.done)
+    term_.journal.after_commit(term_.journal.last(),
+                               [done = std::move(attempt.done)]() mutable { done(true); });
+}
+
+Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {
+  RowChanges changes;
+  for (const Attachment& added : evaluation.attached)
+    term_.leases.attach(added.lease, added.key, changes);
+  for (const Attachment& removed : evaluation.detached)
+    term_.leases.detach(removed.lease, removed.key, changes);
+  std::vector<Part>& parts = evaluation.parts;
+  if (parts.size() == 1) return term_.journal.write(std::move(parts[0]), std::move(changes));
+
+  DecisionRow decision{id};
+  decision.parts.assign(std::make_move_iterator(parts.begin() + 1),
+                        std::make_move_iterator(parts.end()));
+  changes.push_back(put_row(row_key(RowKind::decision, to_bytes(id)), decision));
+  const Ticket ticket = term_.journal.write(std::move(parts[0]), std::move(changes));
+  delivery_.add(std::move(decision), ticket);
+  return ticket;
+}
+
+void Coordinator::prune_and_retry(Attempt attempt, Revision lease) {
+  abort(attempt);
+  Attempt again{attempt.call, std::move(attempt.request), std::move(attempt.plan), true};
+  tidy_lease(lease, attempt.call.deadline, [this, again = std::move(again)](bool pruned) mutable {
+    if (pruned) return start(std::move(again));
+    const Failure failure{FailureCode::no_leader,
+                          "the lease's list of keys is full and could not be pruned; check that "
+                          "every shard of the bucket has a leader"};
+    term_.calls.respond(again.call, failure);
+  });
+}
+
+void Coordinator::abort(const Attempt& attempt) {
+  // A lost abort only delays the participant until its next inquiry.
+  for (std::size_t at = 1; at < attempt.asked; ++at)
+    term_.effects.send(attempt.plan.shards[at].shard, ResolveCall{attempt.id},
+                       term_.host.now() + abort_timeout, [](const ShardResponse&) {});
+}
+
+Failure participant_failure(std::uint32_t shard, ShardResponse response) {
+  Failure* const failure = std::get_if<Failure>(&response);
+  if (failure != nullptr && !failure->indeterminate) return std::move(*failure);
+  return {FailureCode::no_leader,
+          "the leader of shard " + std::to_string(shard) + " did not respond; nothing was applied"};
+}
+
+}  // namespace ouro::strong

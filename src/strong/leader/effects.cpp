@@ -1,0 +1,43 @@
+#include "strong/leader/effects.hpp"
+
+#include "strong/model/encoding.hpp"
+
+namespace ouro::strong {
+
+void Effects::drain() {
+  while (!deferred_.empty()) {
+    Continuation next = std::move(deferred_.front());
+    deferred_.pop_front();
+    next();
+  }
+}
+
+void Effects::confirm(Continuation done) {
+  host_.confirm([this, done = std::move(done)]() mutable {
+    done();
+    drain();
+  });
+}
+
+void Effects::send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
+                   UniqueFunction<void(ShardResponse)> done) {
+  host_.send(shard, encode_shard_request(request), deadline,
+             [this, done = std::move(done)](Result<SharedBytes> result) mutable {
+               done(decode_shard_response(result));
+               drain();
+             });
+}
+
+Status scan_rows(const Rows& rows, engine::Range range, const engine::Snapshot* snapshot,
+                 const std::function<ScanStep(std::string_view, const SharedBytes&)>& visit) {
+  const std::unique_ptr<engine::Iterator> row = rows.scan(std::move(range), {.snapshot = snapshot});
+  for (row->seek_to_first(); row->valid(); row->next()) {
+    // The bytes have no owner: a visitor copies what it keeps.
+    const ScanStep step = visit(row->key(), SharedBytes(nullptr, row->value()));
+    if (step == ScanStep::corrupt) return corrupt_row(row->key());
+    if (step == ScanStep::stop) break;
+  }
+  return row->status();
+}
+
+}  // namespace ouro::strong

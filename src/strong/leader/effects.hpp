@@ -1,0 +1,60 @@
+// The asynchronous services of a leadership, with a queue for deferred work.
+#pragma once
+
+#include "base/function.hpp"
+#include "strong/machine.hpp"
+#include "strong/model/messages.hpp"
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::strong {
+
+using Continuation = UniqueFunction<void()>;
+
+/// Runs the continuations of a machine one at a time, so that no part of it is ever reentered.
+/// Every entry from the host ends with drain().
+class Effects {
+ public:
+  explicit Effects(Leadership& host) : host_(host), rows_(host.rows()) {}
+
+  const Rows& rows() const { return *rows_; }
+
+  void defer(Continuation next) { deferred_.push_back(std::move(next)); }
+  void drain();
+
+  /// As Leadership::confirm().
+  void confirm(Continuation done);
+  void send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
+            UniqueFunction<void(ShardResponse)> done);
+
+  /// Runs `job(rows)` where it may wait for the disk, then `done(result)` on this loop. The job
+  /// must not refer to the machine.
+  template <class Work, class Done>
+  void offload(Work job, Done done) {
+    auto result = std::make_shared<std::optional<decltype(job(*rows_))>>();
+    host_.offload(
+        [result, rows = rows_, job = std::move(job)]() mutable { result->emplace(job(*rows)); },
+        [this, result, done = std::move(done)]() mutable {
+          done(std::move(**result));
+          drain();
+        });
+  }
+
+ private:
+  Leadership& host_;
+  std::shared_ptr<const Rows> rows_;
+  std::deque<Continuation> deferred_;
+};
+
+enum class ScanStep : std::uint8_t { next, stop, corrupt };
+
+/// For offloaded jobs. Visits rows in order. A null snapshot is the current state.
+Status scan_rows(const Rows& rows, engine::Range range, const engine::Snapshot* snapshot,
+                 const std::function<ScanStep(std::string_view, const SharedBytes&)>& visit);
+
+}  // namespace ouro::strong

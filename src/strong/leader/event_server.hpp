@@ -1,0 +1,35 @@
+// A shard's side of watches: long polls for its event rows.
+#pragma once
+
+#include "strong/leader/term_context.hpp"
+
+#include <vector>
+
+namespace ouro::strong {
+
+/// Returns applied events only. Those are the same on every replica, so a poll needs no barrier
+/// except where it says that a position is current or invalid.
+class EventServer {
+ public:
+  explicit EventServer(TermContext& term) : term_(term) {}
+
+  void poll(CallHandle call, PollCall request);
+  /// Serves the polls that have new events or have waited long enough.
+  void update(Instant now);
+
+ private:
+  struct WaitingPoll {
+    CallHandle call;
+    FeedPosition after;
+    std::string prefix;
+    Instant until{};
+  };
+
+  /// False if it must wait.
+  bool try_serve(const WaitingPoll& poll, Instant now);
+
+  TermContext& term_;
+  std::vector<WaitingPoll> waiting_;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,37 @@
+#include "strong/leader/hold_queue.hpp"
+
+#include <utility>
+
+namespace ouro::strong {
+
+HoldId HoldQueue::acquire(Claims claims, Instant deadline, UniqueFunction<void(bool)> done) {
+  const HoldId id = table_.add(std::move(claims));
+  waiters_.emplace(id, Waiter{deadline, std::move(done)});
+  if (table_.granted(id)) notify(id);
+  return id;
+}
+
+void HoldQueue::release(HoldId id) {
+  waiters_.erase(id);
+  for (const HoldId granted : table_.remove(id)) notify(granted);
+}
+
+void HoldQueue::tick(Instant now) {
+  for (const auto& [id, waiter] : waiters_)
+    if (waiter.deadline <= now) notify(id);
+}
+
+void HoldQueue::notify(HoldId id) {
+  effects_.defer([this, id] {
+    auto waiter = waiters_.extract(id);
+    if (!waiter.empty()) waiter.mapped().done(table_.granted(id));
+  });
+}
+
+Failure holds_timed_out() {
+  return {FailureCode::key_busy,
+          "a transaction held a key until the timeout; retry, and check that every shard of the "
+          "bucket has a leader"};
+}
+
+}  // namespace ouro::strong

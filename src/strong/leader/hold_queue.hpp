@@ -1,0 +1,45 @@
+// Waiting for holds, with deadlines.
+#pragma once
+
+#include "strong/leader/effects.hpp"
+#include "strong/model/holds.hpp"
+
+#include <map>
+
+namespace ouro::strong {
+
+using HoldId = HoldTable::Id;
+
+class HoldQueue {
+ public:
+  explicit HoldQueue(Effects& effects) : effects_(effects) {}
+
+  bool is_free(const ReadSet& reads) const { return table_.is_free(reads); }
+
+  /// Calls `done` later, with true once the holds are granted or with false at the deadline. In
+  /// both cases the caller must release them.
+  HoldId acquire(Claims claims, Instant deadline, UniqueFunction<void(bool)> done);
+  /// Takes holds that an earlier term has logged. They do not conflict with each other.
+  HoldId restore(Claims claims) { return table_.add(std::move(claims)); }
+  /// Ends the holds, or the wait for them without calling `done`.
+  void release(HoldId id);
+
+  void tick(Instant now);
+
+ private:
+  struct Waiter {
+    Instant deadline;
+    UniqueFunction<void(bool)> done;
+  };
+
+  void notify(HoldId id);
+
+  Effects& effects_;
+  HoldTable table_;
+  std::map<HoldId, Waiter> waiters_;
+};
+
+/// The failure of a request whose wait for holds has timed out.
+Failure holds_timed_out();
+
+}  // namespace ouro::strong

@@ -1,0 +1,104 @@
+// The writes of one term that are not applied yet, and the counters that every write carries.
+#pragma once
+
+#include "strong/leader/effects.hpp"
+#include "strong/model/rows.hpp"
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::strong {
+
+/// Issues revisions, keeps shard time, logs writes and overlays them on the applied rows.
+class Journal {
+ public:
+  struct PendingRow {
+    std::optional<SharedBytes> value;
+    Ticket ticket = 0;
+  };
+
+  /// Lower bounds on when housekeeping is due. Writes lower them; the Sweeper raises them.
+  struct Alarms {
+    ShardTime expiry = 0;
+    ShardTime trim = 0;
+  };
+
+  Journal(Leadership& host, Effects& effects) : host_(host), effects_(effects) {}
+
+  /// Resumes from the stored state. Required before any other call.
+  void start(StateRow stored);
+
+  ShardTime time() const;
+  /// The time of the last write.
+  ShardTime stamp() const { return state_.time; }
+  bool watched() const { return watched_; }
+  /// Including pending writes.
+  FeedPosition position() const { return {state_.recovered_era, state_.position}; }
+  std::uint64_t applied_position() const { return applied_position_; }
+  Alarms& alarms() { return alarms_; }
+  bool purging() const { return state_.purging; }
+  void finish_purge();
+
+  /// It is durable with the next write, and must not be revealed before that commits.
+  Revision next_revision();
+  /// Fails with overloaded or no_space if no further client write should start. `grows`: it does
+  /// more than delete.
+  std::optional<Failure> check_writable(bool grows) const;
+  bool congested() const;
+
+  Ticket write(RowChanges changes);
+  /// Logs the part atomically with `changes`.
+  Ticket write(Part part, RowChanges changes = {});
+  Ticket last() const { return last_; }
+  bool all_committed() const { return committed_ >= last_; }
+
+  /// The latest pending change of a key row or receipt; null if there is none.
+  const PendingRow* pending(std::string_view key) const;
+
+  void after_commit(Ticket ticket, Continuation next);
+  /// Waits for all writes so far.
+  void after_apply(Continuation next);
+  /// The barrier before a response that wrote nothing: waits for the commit of what was seen, and
+  /// for proof that no other leader existed when it was seen.
+  void confirm(Ticket seen, Continuation next);
+
+  void committed(Ticket ticket);
+  void applied(Ticket ticket);
+
+ private:
+  using Overlay = std::map<std::string, PendingRow, std::less<>>;
+  using Waiters = std::multimap<Ticket, Continuation>;
+  struct PendingWrite {
+    Ticket ticket = 0;
+    std::size_t bytes = 0;
+    std::uint64_t position = 0;
+    std::vector<Overlay::iterator> rows{};
+  };
+
+  Ticket log(RowChanges changes);
+  void release(Waiters& waiters, Ticket ticket);
+
+  Leadership& host_;
+  Effects& effects_;
+  StateRow state_;
+  bool watched_ = false;
+  Instant started_{};
+  ShardTime started_time_ = 0;
+  Alarms alarms_;
+
+  Ticket last_ = 0;
+  Ticket committed_ = 0;
+  std::uint64_t applied_position_ = 0;
+  Overlay overlay_;
+  std::deque<PendingWrite> writes_;
+  std::size_t pending_bytes_ = 0;
+  Waiters commit_waiters_;
+  Waiters apply_waiters_;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,30 @@
+// Reads key rows and receipts as pending writes leave them, without blocking the loop.
+#pragma once
+
+#include "strong/leader/effects.hpp"
+#include "strong/leader/journal.hpp"
+#include "strong/model/messages.hpp"
+
+namespace ouro::strong {
+
+struct SeenRows {
+  ShardRead read{};
+  Ticket ticket = 0;  ///< The last pending write among them; 0 if all are applied.
+};
+
+class KeyReader {
+ public:
+  KeyReader(Effects& effects, const Journal& journal) : effects_(effects), journal_(journal) {}
+
+  /// Error would_block if the disk is needed.
+  Result<SeenRows> try_read(const ReadSet& reads) const;
+
+  /// Calls `done` later. The caller holds the rows until then, so that they cannot change.
+  void read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done);
+
+ private:
+  Effects& effects_;
+  const Journal& journal_;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,190 @@
+// The state machine of a shard's leader: loads its state, admits requests and dispatches them.
+#include "cluster/state/view.hpp"
+#include "strong/factory.hpp"
+#include "strong/leader/coordinator.hpp"
+#include "strong/leader/delivery.hpp"
+#include "strong/leader/event_server.hpp"
+#include "strong/leader/lease_server.hpp"
+#include "strong/leader/participant.hpp"
+#include "strong/leader/read_coordinator.hpp"
+#include "strong/leader/read_server.hpp"
+#include "strong/leader/stored_state.hpp"
+#include "strong/leader/sweeper.hpp"
+#include "strong/leader/term_context.hpp"
+#include "strong/model/encoding.hpp"
+
+#include <utility>
+#include <vector>
+
+namespace ouro::strong {
+namespace {
+
+/// Shard time is logged this often while leases exist, and while anything else can expire. A change
+/// of leader extends lifetimes by at most this, a tick and the time without a leader.
+constexpr ShardTime lease_stamp_interval_ms = 200;
+constexpr ShardTime idle_stamp_interval_ms = 4950;
+constexpr Duration load_retry_interval = std::chrono::seconds(1);
+
+/// Requests that end work or keep leases alive are admitted even under overload.
+bool is_urgent(const ShardRequest& request) {
+  if (const auto* const lease = std::get_if<LeaseCall>(&request))
+    return lease->action != LeaseCall::Action::show;
+  return std::holds_alternative<ResolveCall>(request) ||
+         std::holds_alternative<InquireCall>(request) ||
+         std::holds_alternative<ReleaseCall>(request) ||
+         std::holds_alternative<UnlockCall>(request);
+}
+
+KeyLayout layout_of(const Leadership& host) {
+  const TermFacts& facts = host.facts();
+  return {facts.bucket, host.properties().placement, facts.hash_seed, facts.shards};
+}
+
+class LeaderMachine final : public ShardMachine {
+ public:
+  explicit LeaderMachine(Leadership& host) : term_(host, layout_of(host)) { load(); }
+
+  void serve(SharedBytes bytes, Instant deadline, Respond respond) override {
+    const bool full = term_.calls.full();
+    const CallHandle call =
+        term_.calls.open(std::move(respond), bytes.size(), term_.host.now(), deadline);
+    std::optional<ShardRequest> request = decode_shard_request(bytes);
+    if (!request)
+      return refuse(call, FailureCode::invalid_argument, "the shard cannot decode the request");
+    if (full && !is_urgent(*request))
+      return refuse(call, FailureCode::overloaded, "the shard has too many requests; retry later");
+    if (load_failure_) return term_.calls.respond(call, *load_failure_);
+    if (!loaded_) {
+      early_.emplace_back(call, std::move(*request));
+      return;
+    }
+    dispatch(call, std::move(*request));
+    term_.effects.drain();
+  }
+
+  void committed(Ticket ticket) override {
+    term_.journal.committed(ticket);
+    term_.effects.drain();
+  }
+
+  void applied(Ticket ticket) override {
+    const std::uint64_t position = term_.journal.applied_position();
+    term_.journal.applied(ticket);
+    if (term_.journal.applied_position() != position) events_.update(term_.host.now());
+    term_.effects.drain();
+  }
+
+  void tick() override {
+    const Instant now = term_.host.now();
+    if (!loaded_) {
+      if (now >= load_at_) load();
+      return;
+    }
+    leases_.tick(now);
+    term_.holds.tick(now);
+    delivery_.tick();
+    participant_.tick(now);
+    reads_.tick(now);
+    events_.update(now);
+    log_time();
+    sweeper_.tick();
+    term_.effects.drain();
+  }
+
+  void stop() override { term_.calls.stop(term_.host.proposed()); }
+
+  std::uint64_t prepared() const override { return participant_.prepared(); }
+
+ private:
+  void load() {
+    load_at_ = Instant::max();
+    term_.effects.offload([](const Rows& rows) { return load_stored_state(rows); },
+                          [this](Result<StoredState> stored) { finish_load(std::move(stored)); });
+  }
+
+  void finish_load(Result<StoredState> stored) {
+    if (stored) {
+      load_failure_.reset();
+      loaded_ = true;
+      term_.journal.start(stored->state);
+      term_.leases = std::move(stored->leases);
+      term_.locks = std::move(stored->locks);
+      for (HoldRow& hold : stored->holds) participant_.restore(std::move(hold));
+      for (DecisionRow& decision : stored->decisions) delivery_.add(std::move(decision), 0);
+      leases_.start();
+    } else {
+      load_failure_ = storage_failure(stored.error());
+      load_at_ = term_.host.now() + load_retry_interval;
+    }
+    for (auto& [call, request] : std::exchange(early_, {})) {
+      if (loaded_)
+        dispatch(call, std::move(request));
+      else
+        term_.calls.respond(call, *load_failure_);
+    }
+  }
+
+  void log_time() {
+    if (!term_.journal.all_committed()) return;
+    const ShardTime unlogged = term_.journal.time() - term_.journal.stamp();
+    if ((term_.leases.any_live() && unlogged >= lease_stamp_interval_ms) ||
+        (sweeper_.has_work() && unlogged >= idle_stamp_interval_ms))
+      term_.journal.write(RowChanges());
+  }
+
+  void refuse(CallHandle call, FailureCode code, const char* detail) {
+    term_.calls.respond(call, Failure{code, detail});
+  }
+
+  void dispatch(CallHandle call, ShardRequest request) {
+    leases_.expire();
+    std::visit([this, call](auto& each) { handle(call, each); }, request);
+  }
+
+  void handle(CallHandle call, TxnCall& request) {
+    if (auto failure = check_txn(request.txn)) return term_.calls.respond(call, *failure);
+    TxnPlan plan = plan_txn(request.txn, term_.layout);
+    if (plan.shards[0].shard != term_.shard())
+      return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");
+    if (plan.shards.size() > 1 && !plan.traits.writes && !plan.traits.uses_leases)
+      return read_coordinator_.read(call, std::move(request.txn), std::move(plan));
+    coordinator_.execute(call, std::move(request), std::move(plan));
+  }
+  void handle(CallHandle call, PrepareCall& it) { participant_.prepare(call, std::move(it)); }
+  void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
+  void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
+  void handle(CallHandle call, HoldCall& it) { reads_.hold(call, std::move(it)); }
+  void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, it); }
+  void handle(CallHandle call, CutCall& it) { read_coordinator_.cut(call, std::move(it)); }
+  void handle(CallHandle call, PageCall& it) { reads_.page(call, std::move(it)); }
+  void handle(CallHandle call, PollCall& it) { events_.poll(call, std::move(it)); }
+  void handle(CallHandle call, GrantCall& it) { leases_.grant(call, std::move(it)); }
+  void handle(CallHandle call, LeaseCall& it) { leases_.lease(call, it); }
+  void handle(CallHandle call, AcquireCall& it) { leases_.acquire(call, std::move(it)); }
+  void handle(CallHandle call, AwaitCall& it) { leases_.await(call, it); }
+  void handle(CallHandle call, UnlockCall& it) { leases_.unlock(call, it); }
+  void handle(CallHandle call, LocksCall& it) { leases_.list(call, it); }
+
+  TermContext term_;
+  Delivery delivery_{term_};
+  Coordinator coordinator_{term_, delivery_};
+  Participant participant_{term_};
+  ReadServer reads_{term_};
+  ReadCoordinator read_coordinator_{term_};
+  LeaseServer leases_{term_, coordinator_};
+  EventServer events_{term_};
+  Sweeper sweeper_{term_};
+
+  bool loaded_ = false;
+  Instant load_at_ = Instant::max();
+  std::optional<Failure> load_failure_;
+  std::vector<std::pair<CallHandle, ShardRequest>> early_;  // arrived during the load
+};
+
+}  // namespace
+
+std::unique_ptr<ShardMachine> make_machine(Leadership& leadership) {
+  return std::make_unique<LeaderMachine>(leadership);
+}
+
+}  // namespace ouro::strong

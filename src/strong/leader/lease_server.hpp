@@ -1,0 +1,60 @@
+// Serves the leases and locks of a bucket, in shard 0.
+#pragma once
+
+#include "strong/leader/coordinator.hpp"
+#include "strong/leader/term_context.hpp"
+
+#include <deque>
+#include <map>
+#include <vector>
+
+namespace ouro::strong {
+
+/// Lease and lock rows are never held, so every request is decided at once. One write ends a lease
+/// and frees its places; its keys are deleted afterwards, by transactions.
+class LeaseServer {
+ public:
+  LeaseServer(TermContext& term, Coordinator& coordinator)
+      : term_(term), coordinator_(coordinator) {}
+
+  /// After the tables are restored. Ends the leases from before a recovery.
+  void start();
+
+  void grant(CallHandle call, GrantCall request);
+  void lease(CallHandle call, const LeaseCall& request);
+  void acquire(CallHandle call, AcquireCall request);
+  void await(CallHandle call, const AwaitCall& request);
+  void unlock(CallHandle call, const UnlockCall& request);
+  void list(CallHandle call, const LocksCall& request);
+
+  /// Ends leases whose deadline has passed.
+  void expire();
+  void tick(Instant now);
+
+ private:
+  struct LockWaiter {
+    CallHandle call;
+    Revision lease = 0;
+    Instant until{};
+  };
+
+  void respond_unwritten(CallHandle call, const ShardResponse& response);
+  std::optional<Failure> check_growth() const;
+  Lease describe(Revision id) const;
+  ShardResponse status_of(Revision lease, Revision token) const;
+  /// Appends the tokens whose waiters must be woken to `affected`.
+  Ticket end(Revision lease, std::vector<Revision>& affected);
+  /// Responds to the waiters of these tokens once the latest write has committed.
+  void wake(const std::vector<Revision>& tokens);
+  void collect();
+  void collected(Revision lease, bool succeeded);
+
+  TermContext& term_;
+  Coordinator& coordinator_;
+  std::multimap<Revision, LockWaiter> lock_waiters_;  // by token
+  std::multimap<Revision, CallHandle> revokers_;      // by lease; they wait for its keys to go
+  std::deque<Revision> uncollected_;                  // ended leases that still have keys
+  std::size_t collecting_ = 0;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,109 @@
+#include "strong/leader/participant.hpp"
+
+#include "strong/model/encoding.hpp"
+
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration inquiry_interval = std::chrono::seconds(1);
+
+}  // namespace
+
+void Participant::restore(HoldRow row) {
+  const UniqueId attempt = row.attempt;
+  const HoldId hold = term_.holds.restore(claims_of(row.reads));
+  prepares_.emplace(attempt,
+                    Prepare{.row = std::move(row), .hold = hold, .inquire_at = term_.host.now()});
+}
+
+void Participant::prepare(CallHandle call, PrepareCall request) {
+  const UniqueId attempt = request.attempt;
+  if (const auto found = prepares_.find(attempt); found != prepares_.end()) {
+    if (found->second.row.revision == 0) return found->second.waiting.push_back(call);
+    return answer(call, found->second);
+  }
+  if (auto failure = term_.journal.check_writable(request.grows))
+    return term_.calls.respond(call, *failure);
+  const HoldId hold =
+      term_.holds.acquire(claims_of(request.reads), call.deadline, [this, attempt](bool held) {
+        if (!held) return cancel(attempt);
+        granted(attempt);
+      });
+  prepares_.emplace(attempt, Prepare{{attempt, 0, std::move(request.reads)}, hold, 0, {call}});
+}
+
+void Participant::resolve(CallHandle call, ResolveCall request) {
+  const auto found = prepares_.find(request.attempt);
+  if (found != prepares_.end() && found->second.row.revision != 0) {
+    // Any prepare but the one that the decision names is a late duplicate.
+    const bool named = found->second.row.revision == request.part.revision;
+    const Ticket ticket = conclude(request.attempt, named ? std::move(request.part) : Part());
+    return term_.calls.respond_written(call, ticket, Acknowledged());
+  }
+  if (found != prepares_.end()) cancel(request.attempt);
+  if (request.part.revision == 0) return term_.calls.respond(call, Acknowledged());
+  term_.calls.respond_read(call, term_.journal.last(), Acknowledged());
+}
+
+void Participant::tick(Instant now) {
+  for (auto& [attempt, prepare] : prepares_)
+    if (prepare.inquire_at <= now) inquire(prepare);
+}
+
+void Participant::granted(const UniqueId& attempt) {
+  Prepare& prepare = prepares_.at(attempt);
+  prepare.row.revision = term_.journal.next_revision();
+  prepare.ticket =
+      term_.journal.write({put_row(row_key(RowKind::hold, to_bytes(attempt)), prepare.row)});
+  prepare.inquire_at = term_.host.now() + inquiry_interval;
+  for (const CallHandle call : std::exchange(prepare.waiting, {})) answer(call, prepare);
+}
+
+void Participant::answer(CallHandle call, const Prepare& prepare) {
+  // The commit of the prepare also commits every pending row that is read here.
+  auto read = [this, call, ticket = prepare.ticket,
+               revision = prepare.row.revision](Result<SeenRows> seen) {
+    if (!seen) return term_.calls.respond(call, storage_failure(seen.error()));
+    seen->read.revision = revision;
+    term_.journal.after_commit(ticket, [this, call, rows = std::move(seen->read)]() mutable {
+      term_.calls.respond(call, std::move(rows));
+    });
+  };
+  term_.reader.read(prepare.row.reads, std::move(read));
+}
+
+void Participant::inquire(Prepare& prepare) {
+  const InquireCall inquiry{prepare.row.attempt, term_.shard(), prepare.row.revision};
+  const Instant next = term_.host.now() + inquiry_interval;
+  prepare.inquire_at = Instant::max();
+  term_.effects.send(inquiry.attempt.shard, inquiry, next + inquiry_interval,
+                     [this, inquiry, next](const ShardResponse& response) {
+                       Prepare* const asked = find(inquiry.attempt, inquiry.revision);
+                       if (asked == nullptr) return;
+                       asked->inquire_at = next;
+                       const auto* const verdict = std::get_if<Verdict>(&response);
+                       if (verdict != nullptr && verdict->aborted) conclude(inquiry.attempt, {});
+                     });
+}
+
+Participant::Prepare* Participant::find(const UniqueId& attempt, Revision revision) {
+  const auto found = prepares_.find(attempt);
+  if (found == prepares_.end() || found->second.row.revision != revision) return nullptr;
+  return &found->second;
+}
+
+void Participant::cancel(const UniqueId& attempt) {
+  const Prepare prepare = std::move(prepares_.extract(attempt).mapped());
+  term_.holds.release(prepare.hold);
+  for (const CallHandle call : prepare.waiting) term_.calls.respond(call, holds_timed_out());
+}
+
+Ticket Participant::conclude(const UniqueId& attempt, Part part) {
+  term_.holds.release(prepares_.extract(attempt).mapped().hold);
+  return term_.journal.write(std::move(part),
+                             {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
+}
+
+}  // namespace ouro::strong

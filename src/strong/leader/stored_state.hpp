@@ -1,0 +1,24 @@
+// Loads what a new leader keeps in memory.
+#pragma once
+
+#include "strong/model/leases.hpp"
+#include "strong/model/locks.hpp"
+#include "strong/model/rows.hpp"
+
+#include <vector>
+
+namespace ouro::strong {
+
+struct StoredState {
+  StateRow state{};
+  std::vector<HoldRow> holds{};
+  std::vector<DecisionRow> decisions{};
+  LeaseTable leases{};
+  LockTable locks{};
+};
+
+/// May wait for the disk. Errors: those of the engine, corruption, and unsupported for a later
+/// format.
+Result<StoredState> load_stored_state(const Rows& rows);
+
+}  // namespace ouro::strong

@@ -1,0 +1,37 @@
+// What all parts of a leader's state machine share.
+#pragma once
+
+#include "strong/leader/calls.hpp"
+#include "strong/leader/effects.hpp"
+#include "strong/leader/hold_queue.hpp"
+#include "strong/leader/journal.hpp"
+#include "strong/leader/key_reader.hpp"
+#include "strong/model/leases.hpp"
+#include "strong/model/locks.hpp"
+#include "strong/model/plan.hpp"
+
+#include <utility>
+
+namespace ouro::strong {
+
+/// It lives for one term, on the shard's loop. Its tables include pending writes.
+struct TermContext {
+  TermContext(Leadership& leadership, KeyLayout key_layout)
+      : host(leadership), layout(std::move(key_layout)) {}
+
+  std::uint32_t shard() const { return host.facts().shard; }
+  UniqueId next_id() { return {shard(), host.facts().era, host.facts().term, ++last_serial}; }
+
+  Leadership& host;
+  const KeyLayout layout;
+  Effects effects{host};
+  Journal journal{host, effects};
+  Calls calls{journal};
+  HoldQueue holds{effects};
+  KeyReader reader{effects, journal};
+  LeaseTable leases;  ///< Empty except in shard 0.
+  LockTable locks;    ///< Empty except in shard 0.
+  std::uint64_t last_serial = 0;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,140 @@
+// The interface between the host of a shard's Raft group and the state machine on its leader.
+//
+// A shard is an ordered map of rows. Only the leader evaluates requests; the log carries the row
+// changes, which every replica writes without interpreting them.
+#pragma once
+
+#include "base/file_system.hpp"
+#include "base/function.hpp"
+#include "base/lane.hpp"
+#include "base/result.hpp"
+#include "base/shared_bytes.hpp"
+#include "cluster/state/strong_bucket.hpp"
+#include "engine/db.hpp"
+#include "runtime/clock.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::cluster {
+struct BucketProperties;
+}
+
+namespace ouro::strong {
+
+using cluster::Era;
+
+/// Counts the calls of Leadership::write() in one term, from 1.
+using Ticket = std::uint64_t;
+
+/// Of the changes in one write(), counting 16 bytes extra for each.
+constexpr std::size_t write_size_max = std::size_t{8} << 20;
+/// Of a request to a leader, and of its response.
+constexpr std::size_t call_size_max = std::size_t{16} << 20;
+
+struct RowChange {
+  std::string key;                   ///< 1 byte to 32 KiB.
+  std::optional<SharedBytes> value;  ///< Nothing removes the row.
+};
+
+/// The applied rows of a shard. Thread-safe. What a read returns after the machine was stopped is
+/// meaningless, also through a snapshot. Snapshots may outlive this object; iterators may not.
+class Rows {
+ public:
+  virtual ~Rows() = default;
+
+  /// As engine::Db::get(). On an event loop, use ReadMode::cached.
+  virtual Result<std::optional<SharedBytes>> get(std::string_view key,
+                                                 engine::ReadOptions options) const = 0;
+  /// As engine::Db::scan(). It may wait for the disk, so use it in an offloaded job only.
+  virtual std::unique_ptr<engine::Iterator> scan(engine::Range range,
+                                                 engine::ReadOptions options) const = 0;
+  /// Contains every write that was reported as applied, and possibly later committed ones.
+  virtual std::shared_ptr<const engine::Snapshot> snapshot() const = 0;
+};
+
+/// Constant during a term.
+struct TermFacts {
+  std::string bucket{};
+  Era first_era = 0;
+  unsigned shard = 0;
+  unsigned shards = 1;
+  std::uint64_t hash_seed = 0;
+  /// With `era`, unique among all leaders that the shard ever has. A recovery may lower it.
+  std::uint64_t term = 0;
+  Era era = 0;            ///< At least that of every earlier term. A new era begins a new term.
+  Era recovered_era = 0;  ///< Of the bucket's last forced recovery; 0 if there was none.
+};
+
+/// Receives the response to a request. Errors that mean "certainly not applied": not_leader (the
+/// router then tries again elsewhere), unreachable, busy, not_found. All others leave it open.
+using Respond = UniqueFunction<void(Result<SharedBytes>)>;
+
+/// One term of a shard's leader, as its machine sees it. For the shard's loop only. No callback
+/// runs inside the call that registered it, or after ShardMachine::stop().
+class Leadership {
+ public:
+  virtual ~Leadership() = default;
+
+  virtual const TermFacts& facts() const = 0;
+  /// The current properties. The reference is valid until control returns to the host.
+  virtual const cluster::BucketProperties& properties() const = 0;
+  /// Monotonic.
+  virtual Instant now() const = 0;
+  virtual std::shared_ptr<const Rows> rows() const = 0;
+
+  /// Logs `changes` atomically, after all earlier ones. They are never refused, and are lost only
+  /// together with the term. The caller bounds the bytes that are written and not yet applied.
+  virtual Ticket write(std::vector<RowChange> changes) = 0;
+  /// The last ticket that was given to Raft. If the term ends, later ones are certainly lost.
+  virtual Ticket proposed() const = 0;
+  /// Whether to admit more client writes. Error busy: the engine is behind. Error no_space: the
+  /// disk is nearly full, so only deletes and housekeeping should be written.
+  virtual Status writable() const = 0;
+  /// Calls `done` once a ReadIndex that began after this call has succeeded. Calls are batched by
+  /// the host and completed in order. This does not wait for any write to commit.
+  virtual void confirm(UniqueFunction<void()> done) = 0;
+
+  /// Runs `job` on a lane that may wait for the disk, then `done` on this loop. The job may outlive
+  /// the machine, so it must own what it uses.
+  virtual void offload(Job job, UniqueFunction<void()> done) = 0;
+  /// Router::call() to a shard of the same bucket.
+  virtual void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) = 0;
+  /// Asks the metadata for a new era, because the counter of this one is nearly used up. May be
+  /// called repeatedly. The term ends once there is one.
+  virtual void request_era() = 0;
+};
+
+/// The state machine of one term. It is created once all earlier terms are applied, and destroyed
+/// after stop(). The host calls it on the shard's loop, never from inside a Leadership method.
+class ShardMachine {
+ public:
+  virtual ~ShardMachine() = default;
+
+  /// `respond` may be called at once or later, at most once. A request without a response by its
+  /// deadline, or by the end of stop(), has an unknown outcome.
+  virtual void serve(SharedBytes request, Instant deadline, Respond respond) = 0;
+  /// All writes up to `ticket` are on a majority's disks.
+  virtual void committed(Ticket ticket) = 0;
+  /// All writes up to `ticket` are visible through Rows. Follows committed().
+  virtual void applied(Ticket ticket) = 0;
+  /// Every 50 ms.
+  virtual void tick() = 0;
+  /// The term is over. Writes from here on are ignored; responses are still delivered.
+  virtual void stop() = 0;
+
+  /// The number of prepared transactions, for the shard's status.
+  virtual std::uint64_t prepared() const = 0;
+};
+
+/// Must not return null. Called on any data loop. The leadership outlives the machine. The machine
+/// may also be destroyed without stop(), when the node is; it must not call anything then.
+using MachineFactory = std::function<std::unique_ptr<ShardMachine>(Leadership&)>;
+
+}  // namespace ouro::strong

@@ -1,0 +1,66 @@
+#include "strong/model/cursors.hpp"
+
+#include "base/base64.hpp"
+#include "base/hash.hpp"
+#include "strong/model/encoding.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace ouro::strong {
+
+std::uint64_t list_scope(const List& list) {
+  return hash64(list.end, hash64(list.start, hash64(list.prefix, list.snapshot ? 2 : 1)));
+}
+
+std::uint64_t watch_scope(std::string_view prefix) { return hash64(prefix); }
+
+std::string format_cursor(const Cursor& cursor) {
+  return encode_base64(to_bytes(cursor), Base64::url);
+}
+
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards) {
+  const Failure invalid{FailureCode::invalid_argument,
+                        "the cursor is malformed or belongs to a request with other parameters"};
+  Result<std::string> bytes = decode_base64(text, Base64::url);
+  if (!bytes) return invalid;
+  std::optional<Cursor> cursor = from_bytes<Cursor>(SharedBytes(std::move(*bytes)));
+  if (!cursor || cursor->version != fresh.version || cursor->scope != fresh.scope) return invalid;
+  if (cursor->first_era != fresh.first_era)
+    return Failure{FailureCode::cursor_too_old,
+                   "the cursor belongs to another bucket, or to one that was dropped; start again"};
+  for (const std::size_t size : {cursor->pins.size(), cursor->positions.size()})
+    if (size != 0 && size != shards) return invalid;
+  return std::move(*cursor);
+}
+
+KeyRange range_of(const List& list) {
+  KeyRange range{std::max(list.prefix, list.start), list.prefix};
+  while (!range.end.empty() && range.end.back() == '\xff') range.end.pop_back();
+  if (!range.end.empty())
+    range.end.back() = static_cast<char>(static_cast<unsigned char>(range.end.back()) + 1);
+  if (!list.end.empty() && (range.end.empty() || list.end < range.end)) range.end = list.end;
+  return range;
+}
+
+Page merge_shard_pages(std::vector<Page> pages, std::size_t limit) {
+  std::optional<std::string> complete_to;
+  for (const Page& page : pages)
+    if (page.more && !page.items.empty() && (!complete_to || page.items.back().key < *complete_to))
+      complete_to = page.items.back().key;
+  std::vector<Listed*> order;
+  for (Page& page : pages)
+    for (Listed& item : page.items)
+      if (!complete_to || item.key <= *complete_to) order.push_back(&item);
+  std::sort(order.begin(), order.end(),
+            [](const Listed* a, const Listed* b) { return a->key < b->key; });
+
+  Page merged{.more = complete_to.has_value() || order.size() > limit};
+  order.resize(std::min(order.size(), limit));
+  merged.items.reserve(order.size());
+  for (Listed* item : order) merged.items.push_back(std::move(*item));
+  return merged;
+}
+
+}  // namespace ouro::strong

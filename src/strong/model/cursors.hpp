@@ -1,0 +1,38 @@
+// The cursors of lists and watches, and the merging of the pages of several shards. Pure.
+#pragma once
+
+#include "strong/model/messages.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::strong {
+
+/// Vectors have one element for each shard that is read, or none.
+struct Cursor {
+  std::uint64_t version = 1;
+  Era first_era = 0;
+  std::uint64_t scope = 0;       ///< A hash of the request that it continues.
+  std::string next{};            ///< The first key that has not been listed.
+  std::vector<UniqueId> pins{};  ///< Of the cut that is being listed.
+  std::vector<FeedPosition> positions{};
+};
+
+std::uint64_t list_scope(const List& list);
+std::uint64_t watch_scope(std::string_view prefix);
+
+std::string format_cursor(const Cursor& cursor);
+
+/// Fails with invalid_argument if it is malformed or of another scope than `fresh`, and with
+/// cursor_too_old if it is of another bucket.
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards);
+
+/// The keys that have the prefix and lie between `start` and `end`.
+KeyRange range_of(const List& list);
+
+/// The first `limit` items of all pages in key order, as far as no shard can have omitted a key.
+Page merge_shard_pages(std::vector<Page> pages, std::size_t limit);
+
+}  // namespace ouro::strong

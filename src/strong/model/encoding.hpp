@@ -1,0 +1,36 @@
+// The bytes of rows, messages and cursors (docs/formats.md).
+#pragma once
+
+#include "base/result.hpp"
+#include "base/shared_bytes.hpp"
+#include "strong/model/messages.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::strong {
+
+/// Defined for the row types, Txn, UniqueId and Cursor.
+template <class T>
+std::string to_bytes(const T& value);
+
+/// Nothing if `bytes` are malformed. Values in the result share the memory of `bytes`.
+template <class T>
+std::optional<T> from_bytes(const SharedBytes& bytes);
+
+template <class T>
+RowChange put_row(std::string key, const T& row) {
+  return {std::move(key), SharedBytes(to_bytes(row))};
+}
+inline RowChange delete_row(std::string key) { return {std::move(key), std::nullopt}; }
+
+SharedBytes encode_shard_request(const ShardRequest& request);
+SharedBytes encode_shard_response(const ShardResponse& response);
+std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes);
+
+/// The result of a call to a shard. An error or a malformed response becomes a Failure, which is
+/// indeterminate unless the request is certainly not applied.
+ShardResponse decode_shard_response(const Result<SharedBytes>& result);
+
+}  // namespace ouro::strong

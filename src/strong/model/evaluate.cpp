@@ -1,0 +1,296 @@
+#include "strong/model/evaluate.hpp"
+
+#include "base/hash.hpp"
+#include "strong/model/encoding.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// An absent key counts as 0.
+Outcome<std::int64_t> number_in(const KeyRow& row) {
+  if (row.etag == 0) return 0;
+  const std::string_view text = row.value;
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error == std::errc() && end == text.data() + text.size()) return number;
+  return Failure{FailureCode::not_a_number, "the stored value is not a decimal 64-bit integer"};
+}
+
+bool orders(Compare::Op op, std::int64_t stored, std::int64_t given) {
+  switch (op) {
+    case Compare::Op::equal:
+      return stored == given;
+    case Compare::Op::not_equal:
+      return stored != given;
+    case Compare::Op::less:
+      return stored < given;
+    case Compare::Op::less_equal:
+      return stored <= given;
+    case Compare::Op::greater:
+      return stored > given;
+    case Compare::Op::greater_equal:
+      return stored >= given;
+  }
+  return false;
+}
+
+Outcome<bool> passes(const Compare& compare, const KeyRow& row) {
+  const bool exists = row.etag != 0;
+  bool equal = exists == compare.exists;
+  if (compare.target == Compare::Target::etag) equal = exists && row.etag == compare.etag;
+  if (compare.target == Compare::Target::value)
+    equal = exists && row.value.view() == compare.value.view();
+  if (compare.target != Compare::Target::number) return equal == (compare.op == Compare::Op::equal);
+  const Outcome<std::int64_t> number = number_in(row);
+  if (!number) return number.error();
+  return orders(compare.op, *number, compare.number);
+}
+
+bool lists_etag(const EtagList& list, Revision etag) {
+  return etag != 0 && (list.any || std::ranges::find(list.etags, etag) != list.etags.end());
+}
+
+Failure txn_exceeds(std::string_view verb, std::size_t limit) {
+  return {FailureCode::txn_too_large, "the transaction " + std::string(verb) + " more than " +
+                                          std::to_string(limit) + " bytes; split it"};
+}
+
+/// Runs one transaction against copies of the rows that it has read.
+class TxnRun {
+ public:
+  TxnRun(const TxnPlan& plan, std::span<const ShardRead> reads, const Environment& environment)
+      : reads_(reads), environment_(environment) {
+    for (std::size_t part = 0; part < reads.size(); ++part) {
+      const std::vector<NamedKey>& keys = plan.shards[part].reads.keys;
+      for (std::size_t at = 0; at < keys.size(); ++at) {
+        const KeyState& state = reads[part].keys[at];
+        if (keys[at].with_value) read_size_ += state.size;
+        slots_.emplace(keys[at].key, Slot{part, &state.row, state.row});
+      }
+    }
+  }
+
+  /// On success, adds the writes and attachments to `evaluation`.
+  Outcome<TxnResult> run(const Txn& txn, Evaluation& evaluation) {
+    if (auto failure = check_preconditions(txn)) return std::move(*failure);
+    TxnResult result;
+    for (const Compare& compare : txn.compare) {
+      const Outcome<bool> passed = passes(compare, slots_.at(compare.key).row);
+      if (!passed) return passed.error();
+      result.compared.push_back(*passed);
+      result.succeeded = result.succeeded && *passed;
+    }
+    const std::vector<Operation>& branch = result.succeeded ? txn.then : txn.otherwise;
+    result.results.reserve(branch.size());
+    std::size_t returned = 0;
+    for (const Operation& operation : branch) {
+      Outcome<OperationResult> done = apply(operation, txn.caller);
+      if (!done) return done.error();
+      returned += done->value.bytes.size() + done->value.meta.size();
+      if (returned > txn_read_size_max) return txn_exceeds("returns", txn_read_size_max);
+      result.results.push_back(std::move(*done));
+    }
+    if (auto failure = check_writes(evaluation.full_lease)) return std::move(*failure);
+    move_writes_to(evaluation);
+    return result;
+  }
+
+ private:
+  struct Slot {
+    std::size_t part = 0;
+    const KeyRow* before = nullptr;
+    KeyRow row{};
+    std::uint64_t ttl_ms = 0;  // set by this transaction
+    bool written = false;
+    bool attaches = false;  // this transaction has set `row.lease`
+  };
+
+  std::optional<Failure> check_preconditions(const Txn& txn) const {
+    if (txn.fence)
+      if (auto failure = environment_.locks.check_fence(*txn.fence)) return failure;
+    if (txn.if_match || txn.if_none_match) {
+      const Revision etag = slots_.at(txn.then.front().key).row.etag;
+      if (txn.if_match && !lists_etag(*txn.if_match, etag))
+        return Failure{FailureCode::precondition_failed,
+                       "If-Match failed: the key is absent or has another ETag", false, etag};
+      if (txn.if_none_match && lists_etag(*txn.if_none_match, etag))
+        return Failure{FailureCode::precondition_failed,
+                       "If-None-Match failed: the key exists with a matching ETag", false, etag};
+    }
+    if (read_size_ > txn_read_size_max) return txn_exceeds("reads", txn_read_size_max);
+    return std::nullopt;
+  }
+
+  Outcome<OperationResult> apply(const Operation& operation, const Caller& caller) {
+    Slot& slot = slots_.at(operation.key);
+    OperationResult result{operation.kind, slot.row.etag != 0};
+    if (operation.kind == Operation::Kind::get) {
+      result.value = value_of(slot.row, reads_[slot.part].time);
+      if (slot.ttl_ms != 0) result.value.ttl_ms = slot.ttl_ms;
+      return result;
+    }
+    if (operation.kind == Operation::Kind::remove) {
+      slot = Slot{slot.part, slot.before, {}, 0, slot.before->etag != 0};
+      return result;
+    }
+    if (operation.lease)
+      if (auto failure = environment_.leases.check_use(*operation.lease, caller)) return *failure;
+    Outcome<SharedBytes> value = new_value(operation, slot.row);
+    if (!value) return value.error();
+    store(operation, std::move(*value), slot);
+    result.value.etag = slot.row.etag;
+    result.value.modified = slot.row.modified;
+    if (operation.kind == Operation::Kind::add) result.value.bytes = slot.row.value;
+    return result;
+  }
+
+  Outcome<SharedBytes> new_value(const Operation& operation, const KeyRow& row) const {
+    SharedBytes value = operation.value;
+    if (operation.kind == Operation::Kind::append) {
+      value = SharedBytes(std::string(row.value.view()).append(operation.value.view()));
+    } else if (operation.kind == Operation::Kind::add) {
+      const Outcome<std::int64_t> number = number_in(row);
+      if (!number) return number.error();
+      std::int64_t sum = 0;
+      if (__builtin_add_overflow(*number, operation.by, &sum))
+        return Failure{FailureCode::overflow, "the sum does not fit into a 64-bit integer"};
+      value = SharedBytes(std::to_string(sum));
+    }
+    const std::uint64_t limit =
+        std::min<std::uint64_t>(environment_.value_max, strong_value_size_max);
+    if (value.size() <= limit) return value;
+    return Failure{FailureCode::value_too_large, "the value has " + std::to_string(value.size()) +
+                                                     " bytes; the limit in this bucket is " +
+                                                     std::to_string(limit)};
+  }
+
+  void store(const Operation& operation, SharedBytes value, Slot& slot) const {
+    if (operation.kind == Operation::Kind::put || slot.row.etag == 0) {
+      slot.row.content_type = operation.content_type;
+      slot.row.expires = 0;
+      slot.row.lease = operation.lease.value_or(0);
+      slot.ttl_ms = 1000 * operation.ttl_seconds.value_or(environment_.default_ttl_seconds);
+      slot.attaches = operation.lease.has_value();
+    }
+    slot.row.meta = operation.meta;  // never kept: it may contain a digest of the old value
+    slot.row.value = std::move(value);
+    slot.row.etag = reads_[slot.part].revision;
+    slot.row.modified = std::max(environment_.wall, slot.before->modified + 1);
+    slot.written = true;
+  }
+
+  std::optional<Failure> check_writes(Revision& full_lease) const {
+    std::size_t size = 0;
+    std::map<Revision, std::size_t> added;
+    for (const auto& [key, slot] : slots_) {
+      if (!slot.written) continue;
+      size += key.size() + slot.row.value.size() + slot.row.meta.size();
+      if (size > txn_write_size_max) return txn_exceeds("writes", txn_write_size_max);
+      if (!slot.attaches) continue;
+      const auto& listed = environment_.leases.live(slot.row.lease)->keys;
+      if (listed.contains(key)) continue;
+      if (environment_.leases.memory() + environment_.locks.memory() > lease_memory_max)
+        return lease_memory_exhausted();
+      if (listed.size() + ++added[slot.row.lease] <= lease_keys_max) continue;
+      full_lease = slot.row.lease;
+      return Failure{FailureCode::too_many, "the lease has reached its limit of " +
+                                                std::to_string(lease_keys_max) + " keys"};
+    }
+    return std::nullopt;
+  }
+
+  void move_writes_to(Evaluation& evaluation) {
+    for (auto& [key, slot] : slots_) {
+      if (!slot.written) continue;
+      if (slot.attaches) evaluation.attached.push_back({slot.row.lease, std::string(key)});
+      evaluation.parts[slot.part].writes.push_back(
+          {std::string(key), std::move(slot.row), slot.ttl_ms, slot.before->expires});
+    }
+  }
+
+  std::span<const ShardRead> reads_;
+  const Environment& environment_;
+  std::map<std::string_view, Slot> slots_;
+  std::uint64_t read_size_ = 0;
+};
+
+std::uint64_t fingerprint_of(Txn txn) {
+  txn.caller.administrator = false;  // a change of roles does not make it another request
+  return hash64(to_bytes(txn));
+}
+
+std::variant<Failure, TxnResult> replay(const Txn& txn, const SharedBytes& stored) {
+  std::optional<ReceiptRow> receipt = from_bytes<ReceiptRow>(stored);
+  if (!receipt) return storage_failure(corrupt_row(row_key(RowKind::receipt)));
+  if (receipt->fingerprint == fingerprint_of(txn)) return std::move(receipt->outcome);
+  return Failure{FailureCode::key_reused,
+                 "the idempotency key was used for a different request; use a new one"};
+}
+
+Evaluation without_effect(const TxnPlan& plan, std::span<const ShardRead> reads) {
+  Evaluation evaluation;
+  evaluation.parts.reserve(reads.size());
+  for (std::size_t part = 0; part < reads.size(); ++part)
+    evaluation.parts.push_back({plan.shards[part].shard, reads[part].revision});
+  return evaluation;
+}
+
+}  // namespace
+
+bool Evaluation::has_effect() const {
+  return !detached.empty() || std::ranges::any_of(parts, &Part::has_effect);
+}
+
+Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRead> reads,
+                    const Environment& environment) {
+  Evaluation evaluation = without_effect(plan, reads);
+  if (reads.back().receipt) {
+    evaluation.outcome = replay(txn, *reads.back().receipt);
+    return evaluation;
+  }
+  Outcome<TxnResult> outcome = TxnRun(plan, reads, environment).run(txn, evaluation);
+  if (outcome)
+    evaluation.outcome = std::move(*outcome);
+  else
+    evaluation.outcome = outcome.error();
+  for (std::size_t part = 0; part < reads.size(); ++part) {
+    const std::string& id = plan.shards[part].reads.receipt;
+    if (id.empty()) continue;
+    evaluation.parts[part].receipt_id = id;
+    evaluation.parts[part].receipt =
+        SharedBytes(to_bytes(ReceiptRow{fingerprint_of(txn), evaluation.outcome}));
+  }
+  return evaluation;
+}
+
+Evaluation evaluate_lease_keys(Revision lease, const TxnPlan& plan,
+                               std::span<const ShardRead> reads) {
+  Evaluation evaluation = without_effect(plan, reads);
+  evaluation.outcome = TxnResult{};
+  for (std::size_t part = 0; part < reads.size(); ++part) {
+    const std::vector<NamedKey>& keys = plan.shards[part].reads.keys;
+    for (std::size_t at = 0; at < keys.size(); ++at) {
+      const KeyRow& row = reads[part].keys[at].row;
+      if (row.lease == lease) {
+        if (!plan.traits.writes) continue;
+        evaluation.parts[part].writes.push_back({keys[at].key, {}, 0, row.expires});
+      }
+      evaluation.detached.push_back({lease, keys[at].key});
+    }
+  }
+  return evaluation;
+}
+
+ShardResponse response_of(std::variant<Failure, TxnResult> outcome) {
+  if (auto* const result = std::get_if<TxnResult>(&outcome)) return std::move(*result);
+  return std::get<Failure>(std::move(outcome));
+}
+
+}  // namespace ouro::strong

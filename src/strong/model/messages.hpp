@@ -1,0 +1,185 @@
+// The requests that a shard's leader serves, and its responses. The order of fields and of
+// alternatives is the wire format (docs/formats.md): add alternatives at the end only.
+#pragma once
+
+#include "strong/model/rows.hpp"
+#include "strong/request.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace ouro::strong {
+
+/// A place in a shard's sequence of events.
+struct FeedPosition {
+  Era recovered_era = 0;
+  std::uint64_t count = 0;
+};
+
+/// To the home of the transaction. Response: TxnResult.
+struct TxnCall {
+  Txn txn{};
+  WallTime wall = 0;  ///< For Value::modified.
+};
+
+/// Logs the holds of an attempt. Response: ShardRead.
+struct PrepareCall {
+  UniqueId attempt{};
+  ReadSet reads{};
+  bool grows = false;  ///< The transaction may store values, so a full disk refuses it.
+};
+
+/// Ends the holds of an attempt. A part with revision 0 aborts it. Response: Acknowledged.
+struct ResolveCall {
+  UniqueId attempt{};
+  Part part{};
+};
+
+/// Asks home about a prepare. Response: Verdict.
+struct InquireCall {
+  UniqueId attempt{};
+  std::uint32_t shard = 0;
+  Revision revision = 0;
+};
+
+/// Takes shared holds in memory. Keys are read; for a range, a snapshot is pinned. Response: Held.
+struct HoldCall {
+  ReadSet reads{};
+  std::optional<KeyRange> range{};
+  std::uint32_t lifetime_ms = 0;
+};
+
+/// Ends such a hold. Response: Verdict, which is `aborted` unless the hold has lasted.
+struct ReleaseCall {
+  UniqueId hold{};
+};
+
+/// Pins one state of `range` in all `shards`, which are ascending. Response: Cut.
+struct CutCall {
+  KeyRange range{};
+  std::vector<std::uint32_t> shards{};
+};
+
+/// Response: Page.
+struct PageCall {
+  KeyRange range{};
+  std::uint32_t items_max = 0;
+  std::uint32_t bytes_max = 0;  ///< The item that exceeds it is the last.
+  bool values = false;
+  std::optional<UniqueId> pin{};  ///< Default: the current state.
+};
+
+/// Waits for events. Without `after`, it returns the current position. Response: Events.
+struct PollCall {
+  std::optional<FeedPosition> after{};
+  std::string prefix{};
+  std::uint32_t wait_ms = 0;
+};
+
+/// Response: Lease.
+struct GrantCall {
+  std::uint64_t ttl_seconds = 0;
+  Caller caller{};
+};
+
+/// Response: Lease, or Acknowledged for `revoke`.
+struct LeaseCall {
+  enum class Action : std::uint8_t { show, renew, revoke };
+  Action action = Action::show;
+  Revision lease = 0;
+  Caller caller{};
+};
+
+/// Takes a lock, or a place in its queue. Response: LockGrant, without waiting for the lock.
+struct AcquireCall {
+  std::string lock{};
+  Revision lease = 0;
+  bool queue = false;
+  Caller caller{};
+};
+
+/// Waits until a place holds its lock. It writes nothing. Response: LockGrant.
+struct AwaitCall {
+  Revision lease = 0;
+  Revision token = 0;
+  std::uint32_t wait_ms = 0;
+};
+
+/// Response: Acknowledged.
+struct UnlockCall {
+  Fence fence{};
+  Caller caller{};
+};
+
+/// Lists held locks from the name `start` on. Response: HeldLocks.
+struct LocksCall {
+  std::string start{};
+  std::uint32_t limit = 0;
+};
+
+using ShardRequest = std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall,
+                                  ReleaseCall, CutCall, PageCall, PollCall, GrantCall, LeaseCall,
+                                  AcquireCall, AwaitCall, UnlockCall, LocksCall>;
+
+struct Acknowledged {};
+
+struct KeyState {
+  /// Value and metadata are empty unless they were wanted and fit into txn_read_size_max.
+  KeyRow row{};
+  std::uint64_t size = 0;  ///< Of the stored value and metadata.
+};
+
+/// The rows of a ReadSet.
+struct ShardRead {
+  Revision revision = 0;  ///< The ETag of what the transaction writes in this shard.
+  ShardTime time = 0;
+  std::vector<KeyState> keys{};
+  std::optional<SharedBytes> receipt{};
+};
+
+struct Verdict {
+  bool aborted = false;
+};
+
+struct Held {
+  UniqueId hold{};  ///< Also names the pinned snapshot.
+  FeedPosition position{};
+  ShardRead read{};
+};
+
+/// One element for each shard of the CutCall.
+struct Cut {
+  std::vector<UniqueId> pins{};
+  std::vector<FeedPosition> positions{};
+};
+
+struct Page {
+  std::vector<Listed> items{};
+  bool more = false;  ///< Implies that there are items.
+};
+
+struct EventGroup {
+  std::uint64_t count = 0;  ///< Its position.
+  std::vector<KeyEvent> events{};
+};
+
+struct Events {
+  std::vector<EventGroup> groups{};  ///< Not empty after filtering by the prefix.
+  FeedPosition position{};           ///< How far the shard's events were examined.
+};
+
+using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
+                                   Page, Events, Lease, LockGrant, HeldLocks>;
+
+/// The `T` in `response`, or its failure.
+template <class T>
+Outcome<T> expect_response(ShardResponse response) {
+  if (T* const value = std::get_if<T>(&response)) return std::move(*value);
+  if (Failure* const failure = std::get_if<Failure>(&response)) return std::move(*failure);
+  return Failure{FailureCode::timeout, "a shard's leader sent the wrong kind of response", true};
+}
+
+}  // namespace ouro::strong

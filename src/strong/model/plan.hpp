@@ -1,0 +1,64 @@
+// Validates a transaction and divides it among the shards of its bucket.
+#pragma once
+
+#include "strong/model/rows.hpp"
+#include "strong/request.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::strong {
+
+constexpr std::size_t strong_key_size_max = 4 * 1024;
+
+/// Maps the keys of a bucket to its shards. It never changes.
+struct KeyLayout {
+  std::string bucket{};
+  std::string placement{};
+  std::uint64_t hash_seed = 0;
+  std::uint32_t shards = 1;
+
+  std::uint32_t shard_of(std::string_view key) const;
+  /// Whether all keys with `prefix` have the same token.
+  bool is_partition(std::string_view prefix) const;
+  /// The shards that may have keys with `prefix`, ascending.
+  std::vector<std::uint32_t> shards_of(std::string_view prefix) const;
+};
+
+std::optional<Failure> check_lock_name(std::string_view name);
+
+/// Checks all that does not depend on the bucket's contents or properties.
+std::optional<Failure> check_txn(const Txn& txn);
+
+/// What a transaction may do, in either branch.
+struct TxnTraits {
+  bool writes = false;
+  bool grows = false;        ///< It stores a value.
+  bool uses_leases = false;  ///< It has a fence or attaches a key, so its home is shard 0.
+};
+TxnTraits traits_of(const Txn& txn);
+
+/// The shard whose leader runs a valid transaction.
+std::uint32_t home_of(const Txn& txn, const KeyLayout& layout);
+
+struct ShardPlan {
+  std::uint32_t shard = 0;
+  ReadSet reads{};
+};
+
+struct TxnPlan {
+  /// Ascending. The first is home, which has no keys if it is needed for leases only.
+  std::vector<ShardPlan> shards{};
+  TxnTraits traits{};
+};
+
+/// Requires a valid transaction.
+TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout);
+
+/// The plan of a transaction over `keys`, which may repeat.
+TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout& layout);
+
+}  // namespace ouro::strong

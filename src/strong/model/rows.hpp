@@ -1,0 +1,177 @@
+// The rows of a shard: their keys and contents. docs/formats.md describes the bytes.
+#pragma once
+
+#include "strong/machine.hpp"
+#include "strong/request.hpp"
+
+#include <compare>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+namespace ouro::strong {
+
+constexpr std::uint64_t row_format_version = 1;
+
+constexpr unsigned revision_counter_bits = 44;
+constexpr Revision first_revision(Era era) { return Revision{era} << revision_counter_bits; }
+
+/// Milliseconds for which a shard has had a leader. The times of different shards are unrelated.
+using ShardTime = std::uint64_t;
+constexpr ShardTime no_expiry = std::numeric_limits<ShardTime>::max();
+
+constexpr ShardTime receipt_retention_ms = 3'600'000;
+constexpr ShardTime event_retention_ms = 600'000;
+
+using RowChanges = std::vector<RowChange>;
+
+/// The first byte of a row's key.
+enum class RowKind : char {
+  attachment = 'a',  ///< Lease id, key: the key may name that lease. Empty.
+  decision = 'd',    ///< Attempt: DecisionRow.
+  events = 'e',      ///< Position: EventRow.
+  hold = 'h',        ///< Attempt: HoldRow.
+  key = 'k',         ///< Key: KeyRow.
+  lease = 'l',       ///< Lease id: LeaseRow.
+  state = 'm',       ///< StateRow.
+  place = 'q',       ///< Token: PlaceRow.
+  receipt = 'r',     ///< Receipt id: ReceiptRow.
+  expiry = 'x',      ///< Shard time, the key of the key row or receipt that expires then. Empty.
+};
+
+std::string row_key(RowKind kind, std::string_view rest = {});
+/// The number is big-endian, so that rows sort by it.
+std::string row_key(RowKind kind, std::uint64_t number, std::string_view rest = {});
+/// All rows of a kind.
+engine::Range rows_of(RowKind kind);
+
+struct NumberedKey {
+  std::uint64_t number = 0;
+  std::string_view rest{};
+};
+/// The inverse of row_key() with a number.
+std::optional<NumberedKey> split_row_key(std::string_view key);
+
+/// Keys of a bucket from `start` up to, but not including, `end`. An empty `end` is no bound.
+struct KeyRange {
+  std::string start{};
+  std::string end{};
+};
+engine::Range rows_of(const KeyRange& range);
+
+/// Names an attempt or a reader's hold, uniquely among all leaders of all shards of a bucket.
+struct UniqueId {
+  std::uint32_t shard = 0;
+  Era era = 0;
+  std::uint64_t term = 0;
+  std::uint64_t serial = 0;
+
+  auto operator<=>(const UniqueId&) const = default;
+};
+
+/// Part of every write.
+struct StateRow {
+  std::uint64_t version = row_format_version;
+  Revision revision = 0;  ///< The last one issued.
+  ShardTime time = 0;
+  std::uint64_t position = 0;  ///< Of the last EventRow.
+  Era recovered_era = 0;       ///< The last recovery that the shard has seen.
+  bool purging = false;        ///< Keys of leases from before that recovery may remain.
+};
+
+struct KeyRow {
+  Revision etag = 0;  ///< 0: the key is absent. Such a row is never stored.
+  WallTime modified = 0;
+  ShardTime expires = 0;  ///< 0: never.
+  Revision lease = 0;
+  std::string content_type{};
+  std::string meta{};
+  SharedBytes value{};
+};
+
+struct ReceiptRow {
+  std::uint64_t fingerprint = 0;  ///< Of the request.
+  std::variant<Failure, TxnResult> outcome{};
+};
+
+/// A key that a transaction names.
+struct NamedKey {
+  std::string key{};
+  bool exclusive = false;   ///< Either branch writes it.
+  bool with_value = false;  ///< Evaluation may need its value.
+};
+
+/// What a transaction holds and reads in one shard.
+struct ReadSet {
+  std::vector<NamedKey> keys{};  ///< Distinct.
+  std::string receipt{};         ///< The id of its receipt, if that is in this shard.
+};
+
+/// The holds of a prepared attempt.
+struct HoldRow {
+  UniqueId attempt{};
+  Revision revision = 0;
+  ReadSet reads{};
+};
+
+struct KeyWrite {
+  std::string key{};
+  KeyRow row{};              ///< An ETag of 0 deletes the key.
+  std::uint64_t ttl_ms = 0;  ///< Unless 0, sets `row.expires` when the write is logged.
+  /// Of the row that it replaces. The key is held since that was read, so the write needs no read.
+  ShardTime previous_expires = 0;
+};
+
+/// The effect of a transaction on one shard.
+struct Part {
+  std::uint32_t shard = 0;
+  Revision revision = 0;  ///< Of the prepare that it concludes.
+  std::vector<KeyWrite> writes{};
+  std::string receipt_id{};  ///< Empty: it has no receipt.
+  SharedBytes receipt{};     ///< An encoded ReceiptRow.
+
+  bool has_effect() const { return !writes.empty() || !receipt_id.empty(); }
+};
+
+/// A committed transaction, kept at its home until all other shards have logged their parts.
+struct DecisionRow {
+  UniqueId attempt{};
+  std::vector<Part> parts{};
+};
+
+struct LeaseRow {
+  std::uint64_t ttl_seconds = 0;
+  ShardTime expires = 0;
+  std::string user{};
+  bool ended = false;  ///< It remains only until its keys are deleted.
+};
+
+/// A lease's place at a lock. The place with the lowest token holds the lock.
+struct PlaceRow {
+  std::string lock{};
+  Revision lease = 0;
+};
+
+struct KeyEvent {
+  std::string key{};
+  Revision etag = 0;  ///< 0: deleted.
+};
+
+/// The changes of one Part.
+struct EventRow {
+  ShardTime time = 0;
+  std::vector<KeyEvent> events{};
+};
+
+/// The failure for a row that could not be read or decoded.
+Failure storage_failure(const Error& error);
+Error corrupt_row(std::string_view key);
+
+/// What a client is shown of `row` at the shard's time `now`.
+Value value_of(KeyRow row, ShardTime now);
+
+}  // namespace ouro::strong

@@ -1,0 +1,46 @@
+// What a node knows about its own shard replicas, for metrics and `ouro doctor`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::engine {
+class Db;
+}
+
+namespace ouro::strong {
+
+/// Larger shards take long to move and to repair.
+constexpr std::uint64_t shard_bytes_warning = std::uint64_t{4} << 30;
+
+struct ReplicaReport {
+  std::string bucket{};
+  unsigned shard = 0;
+  bool leads = false;
+  bool leaderless = false;  ///< A voter that has known no leader for five seconds.
+  bool forgot = false;      ///< Waits to be readmitted after it lost state.
+  /// On the leader: the wanted voters that do not vote or do not respond.
+  unsigned missing_voters = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t prepared = 0;
+  std::string problem{};  ///< Why it has stopped or cannot start; empty if it runs.
+};
+
+/// Counted since the process started.
+struct HostCounters {
+  std::uint64_t terms = 0;     ///< In which this node began to lead.
+  std::uint64_t entries = 0;   ///< Proposed here.
+  std::uint64_t requests = 0;  ///< Served as a leader.
+  std::uint64_t snapshots_sent = 0;
+  std::uint64_t snapshots_received = 0;
+};
+
+struct Report {
+  std::vector<ReplicaReport> replicas{};
+  HostCounters counters{};
+  std::uint64_t log_bytes = 0;           ///< Of the Raft logs in memory.
+  const engine::Db* database = nullptr;  ///< Null unless it is open.
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,230 @@
+// The requests that a strong bucket serves, their results and their failures.
+#pragma once
+
+#include "base/shared_bytes.hpp"
+#include "runtime/clock.hpp"
+
+#include <boost/system/result.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::strong {
+
+constexpr std::size_t strong_value_size_max = std::size_t{1} << 20;
+/// Applies to `compare`, `then` and `otherwise` separately, and to the ETags of a precondition.
+constexpr std::size_t txn_items_max = 128;
+/// Bytes of the stored values of all keys that a transaction reads, and bytes that it returns.
+constexpr std::size_t txn_read_size_max = std::size_t{2} << 20;
+/// Bytes of the keys, values and metadata that a transaction writes.
+constexpr std::size_t txn_write_size_max = std::size_t{2} << 20;
+/// Bytes of all keys, values and metadata in a request, both branches included.
+constexpr std::size_t txn_request_size_max = std::size_t{6} << 20;
+constexpr std::uint64_t lease_ttl_seconds_max = 86'400;
+constexpr std::size_t lease_keys_max = 1000;
+constexpr std::size_t lease_locks_max = 1000;
+constexpr std::size_t lock_waiters_max = 1000;
+constexpr std::uint64_t lock_wait_seconds_max = 60;
+
+/// An ETag, a lease id or a fencing token: a 20-bit era, then a 44-bit counter of one shard.
+/// No revision is 0.
+using Revision = std::uint64_t;
+
+/// 16 lower-case hexadecimal digits.
+std::string format_revision(Revision revision);
+/// Accepts exactly 16 hexadecimal digits, without quotes.
+std::optional<Revision> parse_revision(std::string_view text);
+
+enum class FailureCode : std::uint8_t {
+  invalid_argument = 1,  ///< 400: a key, name, limit or cursor is malformed.
+  not_strong,            ///< 400 cas_needs_strong: the bucket is not strong, or was dropped.
+  bad_ttl,               ///< 400
+  forbidden,             ///< 403: the lease belongs to another user.
+  lease_not_found,       ///< 404
+  lock_not_found,        ///< 404 not_found: the lock is free.
+  lock_held,             ///< 409
+  not_a_number,          ///< 409
+  overflow,              ///< 409
+  too_many,              ///< 409
+  cursor_too_old,        ///< 410
+  fenced,                ///< 412
+  precondition_failed,   ///< 412
+  value_too_large,       ///< 413
+  txn_too_large,         ///< 413
+  key_reused,            ///< 422 idempotency_key_reused
+  no_leader,             ///< 503
+  overloaded,            ///< 503
+  key_busy,              ///< 503: a transaction held a key until the deadline.
+  timeout,               ///< 504
+  no_space,              ///< 507
+  storage,               ///< A row could not be read: an I/O error or corruption.
+};
+
+/// The name of the enumerator.
+std::string_view name(FailureCode code);
+
+struct Failure {
+  FailureCode code = FailureCode::invalid_argument;
+  std::string detail{};
+  /// A write may or may not take effect. Set with `timeout` only; every other failure of a write
+  /// means that it is not applied.
+  bool indeterminate = false;
+  Revision etag = 0;  ///< With precondition_failed: the current ETag, or 0 if the key is absent.
+
+  /// Whether the same request may succeed later.
+  bool retryable() const { return code >= FailureCode::no_leader; }
+};
+
+template <class T>
+using Outcome = boost::system::result<T, Failure>;
+
+/// The authenticated user of a request. The default is for a cluster without authentication.
+struct Caller {
+  std::string user{};
+  bool administrator = true;  ///< Of the bucket: may use the leases of other users.
+};
+
+/// Passes while `token` holds the lock.
+struct Fence {
+  std::string lock{};
+  Revision token = 0;
+};
+
+/// The value of If-Match or If-None-Match. Entries that are no revisions are left out, so the list
+/// may be empty.
+struct EtagList {
+  bool any = false;  ///< "*"
+  std::vector<Revision> etags{};
+};
+
+struct Compare {
+  enum class Target : std::uint8_t { etag, value, exists, number };
+  /// The four orderings are for `number` only.
+  enum class Op : std::uint8_t { equal, not_equal, less, less_equal, greater, greater_equal };
+
+  std::string key{};
+  Target target = Target::exists;
+  Op op = Op::equal;
+  Revision etag = 0;  ///< 0 equals no ETag.
+  SharedBytes value{};
+  bool exists = true;
+  std::int64_t number = 0;  ///< An absent key counts as 0.
+};
+
+struct Operation {
+  enum class Kind : std::uint8_t { get, put, append, add, remove };
+
+  Kind kind = Kind::get;
+  std::string key{};
+  SharedBytes value{};         ///< put, append
+  std::string content_type{};  ///< put; append and add if they create the key
+  std::string meta{};          ///< put: opaque, as kv::Put::meta
+  /// put. 0: never expires. Default: the bucket's, which also applies if append or add creates the
+  /// key.
+  std::optional<std::uint64_t> ttl_seconds{};
+  std::optional<Revision> lease{};  ///< put: attaches the key. A put without it detaches.
+  std::int64_t by = 0;              ///< add
+};
+
+/// Every request for keys. A GET, PUT, DELETE or add is a transaction with one operation in `then`.
+struct Txn {
+  std::optional<Fence> fence{};
+  /// Preconditions on the key of the only operation. A failed one fails the request.
+  std::optional<EtagList> if_match{};
+  std::optional<EtagList> if_none_match{};
+  std::vector<Compare> compare{};
+  std::vector<Operation> then{};
+  std::vector<Operation> otherwise{};
+  std::string idempotency_key{};  ///< Empty: none. Ignored if neither branch writes.
+  Caller caller{};
+};
+
+/// A version of a key.
+struct Value {
+  Revision etag = 0;
+  SharedBytes bytes{};
+  std::string content_type{};
+  std::string meta{};
+  WallTime modified = 0;     ///< By the wall clock of the leader that wrote it; informational.
+  std::uint64_t ttl_ms = 0;  ///< Remaining time, at least 1; 0: never expires.
+  Revision lease = 0;        ///< 0: none.
+};
+
+struct OperationResult {
+  Operation::Kind kind = Operation::Kind::get;
+  bool existed = false;  ///< Before the operation.
+  /// get: everything, if it existed. add: `etag` and `bytes`. put, append: `etag`. remove: nothing.
+  Value value{};
+};
+
+struct TxnResult {
+  bool succeeded = true;  ///< `then` ran.
+  std::vector<bool> compared{};
+  std::vector<OperationResult> results{};  ///< One for each operation of the branch that ran.
+};
+
+struct Lease {
+  Revision id = 0;
+  std::uint64_t ttl_seconds = 0;
+  std::uint64_t remaining_ms = 0;
+  std::string user{};                ///< Its creator.
+  std::vector<std::string> locks{};  ///< Held, in name order. Filled by show_lease() only.
+};
+
+/// The place of a lease at a lock.
+struct LockGrant {
+  Revision lease = 0;
+  Revision token = 0;
+  std::uint64_t position = 0;  ///< 0: it holds the lock. Otherwise its place in the queue, from 1.
+};
+
+struct HeldLock {
+  std::string name{};
+  Revision lease = 0;
+  Revision token = 0;
+  std::uint64_t waiters = 0;
+  std::string user{};  ///< The creator of the holder's lease.
+};
+
+struct HeldLocks {
+  std::vector<HeldLock> locks{};  ///< In name order.
+  bool more = false;
+};
+
+struct List {
+  std::string prefix{};
+  std::string start{};       ///< Inclusive; empty: from the first key.
+  std::string end{};         ///< Exclusive; empty: to the last key.
+  std::size_t limit = 1000;  ///< 1 to 10,000.
+  bool values = false;
+  bool snapshot = false;  ///< All pages show one cut.
+  std::string cursor{};   ///< Of the previous page. Prefix, range and `snapshot` must not change.
+};
+
+struct Listed {
+  std::string key{};
+  Value value{};  ///< `bytes` is empty unless values were requested.
+  std::uint64_t size = 0;
+};
+
+struct Listing {
+  std::vector<Listed> items{};  ///< In key order. A page may be short or empty and not be the last.
+  bool more = false;
+  std::string cursor{};    ///< If `more`.
+  bool partition = false;  ///< The prefix lies within one placement partition.
+  std::string since{};  ///< Snapshot lists of watched buckets: the cut's watch cursor for `prefix`.
+};
+
+struct Change {
+  std::string key{};
+  bool exists = true;  ///< False for a delete or an expiry.
+  Revision etag = 0;   ///< 0 unless it exists.
+  /// Set on the last event of a shard's part of a transaction: resumes after this event.
+  std::string cursor{};
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,252 @@
+#include "strong/routing/shard_admin.hpp"
+
+#include "runtime/inbox.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration census_time = std::chrono::seconds(2);
+constexpr Duration suspension_time = std::chrono::seconds(4);
+constexpr Duration announcement_time = std::chrono::seconds(1);
+constexpr Duration admin_poll = std::chrono::milliseconds(50);
+
+using NodeReplies = Inbox<std::pair<NodeId, ShardReply>>;
+
+Task<void> collect_reply(NodeId node, Task<ShardReply> call, std::shared_ptr<NodeReplies> replies) {
+  ShardReply reply = co_await std::move(call);
+  replies->send({node, std::move(reply)});
+}
+
+/// Null unless the bucket has shards.
+const cluster::StrongBucket* sharded_bucket(const cluster::State& state, const std::string& name) {
+  const auto at = state.strong.find(name);
+  return at == state.strong.end() || at->second.shards.empty() ? nullptr : &at->second;
+}
+
+Error not_sharded(const std::string& name) {
+  return {ErrorCode::not_found, "there is no strong bucket " + name};
+}
+
+Result<cluster::RecoverShards> plan_recovery(const cluster::State& state, const std::string& name,
+                                             const Census& census) {
+  const cluster::StrongBucket& bucket = state.strong.at(name);
+  cluster::RecoverShards command{name, bucket.era};
+  for (unsigned shard = 0; shard < bucket.shards.size(); ++shard) {
+    const auto survivor = choose_survivor(state, bucket, shard, census);
+    if (!survivor) return survivor.error();
+    if (*survivor) command.survivors[shard] = **survivor;
+  }
+  return command;
+}
+
+Task<Status> check_empty(std::string bucket, const KeyCheck& has_keys) {
+  const Result<bool> found = co_await has_keys();
+  if (!found) co_return found.error();
+  if (!*found) co_return Status();
+  co_return Error{ErrorCode::exists, "bucket " + bucket +
+                                         " has keys, and only an empty bucket can become strong: "
+                                         "drop it first, or choose another name"};
+}
+
+}  // namespace
+
+ShardAdmin::ShardAdmin(ShardEndpoint& endpoint, cluster::Administration& administration)
+    : endpoint_(endpoint),
+      administration_(administration),
+      clock_(endpoint.parts().loop.clock()),
+      nursery_(endpoint.parts().loop.executor(), clock_) {}
+
+Task<void> ShardAdmin::close() {
+  closing_ = true;
+  return nursery_.close();
+}
+
+Instant ShardAdmin::soon(const AdminRequest& request, Duration time) const {
+  return std::min(request.deadline, clock_.now() + time);
+}
+
+Task<Result<Epoch>> ShardAdmin::propose(const AdminRequest& request, cluster::CommandBody command) {
+  auto proposal = administration_.carry_out(std::move(command), request.who, request.deadline);
+  const Result<cluster::Applied> applied = co_await std::move(proposal);
+  if (!applied) co_return applied.error();
+  co_return applied->epoch;
+}
+
+// A node that has not answered by the deadline is left out.
+Task<ShardAdmin::Replies> ShardAdmin::ask_all(std::set<NodeId> nodes, Message request,
+                                              Instant deadline) {
+  const auto inbox = std::make_shared<NodeReplies>(clock_);
+  for (const NodeId node : nodes)
+    nursery_.spawn(collect_reply(node, endpoint_.ask(node, request, deadline), inbox));
+  Replies replies;
+  while (replies.size() < nodes.size()) {
+    auto reply = co_await inbox->next(deadline);
+    if (!reply) break;
+    replies.insert(std::move(*reply));
+  }
+  co_return replies;
+}
+
+Task<Status> ShardAdmin::pass_barrier(EpochBarrier barrier, Instant deadline) {
+  const std::shared_ptr<const cluster::State> state = administration_.state();
+  std::set<NodeId> members;
+  for (const auto& [node, member] : state->members)
+    if (!member.lost) members.insert(node);
+  const Replies replies = co_await ask_all(members, to_message(barrier), deadline);
+  for (const NodeId node : members) {
+    const auto reply = replies.find(node);
+    if (reply != replies.end() && reply->second.result) continue;
+    const std::string why =
+        reply == replies.end() ? "it does not respond" : reply->second.result.error().message;
+    co_return Error{ErrorCode::busy,
+                    "creating a strong bucket needs every member, and " +
+                        cluster::title(*state, node) + " is not ready (" + why +
+                        "): try again when it is, or declare it lost (ouro cluster lost)"};
+  }
+  co_return Status();
+}
+
+Task<Census> ShardAdmin::take_census(const cluster::StrongBucket& bucket, Instant deadline) {
+  const ShardEndpoint::Parts& parts = endpoint_.parts();
+  std::set<NodeId> nodes;
+  for (const cluster::ShardPlacement& shard : bucket.shards)
+    for (const NodeId node : shard.replicas)
+      if (node == parts.self || parts.loop.peers().reachable(node)) nodes.insert(node);
+  const Replies replies =
+      co_await ask_all(std::move(nodes), survey_message(bucket.first_era), deadline);
+  Census census;
+  for (const auto& [node, reply] : replies)
+    if (reply.result)
+      if (auto surveys = decode_surveys(*reply.result)) census[node] = std::move(*surveys);
+  co_return census;
+}
+
+Task<Status> ShardAdmin::create(AdminRequest request, cluster::BucketProperties properties,
+                                KeyCheck has_keys) {
+  cluster::CreateStrong step{request.bucket, cluster::CreateStep::suspend, 0,
+                             std::move(properties)};
+  {
+    // A request that breaks a rule says so, whatever the bucket holds.
+    cluster::State trial = *administration_.state();
+    const cluster::Command command{step, {}};
+    const Status level = cluster::check_level(command, trial.feature_level);
+    if (!level) co_return level;
+    if (const auto tried = cluster::apply(trial, command); !tried) co_return tried.error();
+  }
+  const Status empty = co_await check_empty(request.bucket, has_keys);
+  if (!empty) co_return empty;
+  const Result<Epoch> suspended = co_await propose(request, step);
+  if (!suspended) co_return suspended.error();
+  step.since = *suspended;
+  const Result<Epoch> active = co_await activate(request, step, has_keys);
+  if (!active) {
+    // If this fails too, the leader of the metadata cancels it later.
+    step.step = cluster::CreateStep::cancel;
+    request.deadline = clock_.now() + census_time;
+    static_cast<void>(co_await propose(request, step));
+    co_return active.error();
+  }
+  // A node that has not heard of the bucket rejects its requests, which is safe.
+  const EpochBarrier announcement{*active, false};
+  static_cast<void>(co_await pass_barrier(announcement, soon(request, announcement_time)));
+  co_return co_await await_leaders(request);
+}
+
+Task<Result<Epoch>> ShardAdmin::activate(const AdminRequest& request, cluster::CreateStrong step,
+                                         const KeyCheck& has_keys) {
+  step.step = cluster::CreateStep::confirm;
+  const Result<Epoch> confirmed = co_await propose(request, step);
+  if (!confirmed) co_return confirmed;
+  const EpochBarrier barrier{*confirmed, true};
+  const Status suspended = co_await pass_barrier(barrier, soon(request, suspension_time));
+  if (!suspended) co_return suspended.error();
+  const Status empty = co_await check_empty(request.bucket, has_keys);
+  if (!empty) co_return empty.error();
+  step.step = cluster::CreateStep::activate;
+  co_return co_await propose(request, step);
+}
+
+Task<Status> ShardAdmin::await_leaders(const AdminRequest& request) {
+  const auto has_leader = [](const ShardStatus& shard) { return shard.leader.has_value(); };
+  while (!closing_ && clock_.now() < request.deadline) {
+    const Result<std::vector<ShardStatus>> shards = co_await status(request);
+    if (shards && std::ranges::all_of(*shards, has_leader)) co_return Status();
+    co_await sleep_until(clock_, soon(request, admin_poll));
+  }
+  co_return Error{ErrorCode::timeout,
+                  "the change of bucket " + request.bucket +
+                      " is recorded, but not all of its shards have a leader yet: check `ouro "
+                      "bucket shards " +
+                      request.bucket + "`"};
+}
+
+Task<Status> ShardAdmin::drop(AdminRequest request) {
+  std::shared_ptr<const cluster::State> state = administration_.state();
+  const cluster::StrongBucket* bucket = sharded_bucket(*state, request.bucket);
+  if (bucket == nullptr) co_return not_sharded(request.bucket);
+  const Era first_era = bucket->first_era;
+  cluster::CommandBody command = cluster::DropBucket{request.bucket};
+  const Result<Epoch> dropping = co_await propose(request, std::move(command));
+  if (!dropping) co_return dropping.error();
+  while (!closing_ && clock_.now() < request.deadline) {
+    state = administration_.state();
+    bucket = sharded_bucket(*state, request.bucket);
+    if (bucket == nullptr || bucket->first_era != first_era) {
+      const EpochBarrier announcement{state->epoch, false};
+      static_cast<void>(co_await pass_barrier(announcement, soon(request, announcement_time)));
+      co_return Status();
+    }
+    co_await sleep_until(clock_, soon(request, admin_poll));
+  }
+  co_return Error{ErrorCode::timeout, "bucket " + request.bucket +
+                                          " is still being dropped: every shard needs a leader to "
+                                          "be sealed, or its majority declared lost"};
+}
+
+Task<Result<std::vector<ShardStatus>>> ShardAdmin::status(AdminRequest request) {
+  const std::shared_ptr<const cluster::State> state = administration_.state();
+  const cluster::StrongBucket* const bucket = sharded_bucket(*state, request.bucket);
+  if (bucket == nullptr) co_return not_sharded(request.bucket);
+  const Census census = co_await take_census(*bucket, soon(request, census_time));
+  std::vector<ShardStatus> shards;
+  shards.reserve(bucket->shards.size());
+  for (unsigned shard = 0; shard < bucket->shards.size(); ++shard)
+    shards.push_back(shard_status(*bucket, shard, census));
+  co_return shards;
+}
+
+Task<Result<std::vector<unsigned>>> ShardAdmin::recover(AdminRequest request) {
+  // A node that has just been given a replica needs a moment to open it.
+  const Instant enough = soon(request, census_time);
+  Result<cluster::RecoverShards> command = not_sharded(request.bucket);
+  while (!closing_) {
+    const std::shared_ptr<const cluster::State> state = administration_.state();
+    const cluster::StrongBucket* const bucket = sharded_bucket(*state, request.bucket);
+    if (bucket == nullptr) co_return not_sharded(request.bucket);
+    const Census census = co_await take_census(*bucket, soon(request, census_time));
+    command = plan_recovery(*state, request.bucket, census);
+    if (command || clock_.now() >= enough) break;
+    co_await sleep_until(clock_, soon(request, admin_poll));
+  }
+  if (!command) co_return command.error();
+  std::vector<unsigned> recovered;
+  recovered.reserve(command->survivors.size());
+  for (const auto& [shard, survivor] : command->survivors) recovered.push_back(shard);
+  if (recovered.empty())
+    co_return Error{ErrorCode::denied,
+                    "every shard of bucket " + request.bucket +
+                        " has a majority that is up or could return: start its nodes, or declare "
+                        "them lost (ouro cluster lost)"};
+  const Result<Epoch> forced = co_await propose(request, *command);
+  if (!forced) co_return forced.error();
+  // The recovery stands even if a leader takes longer.
+  request.deadline = soon(request, suspension_time);
+  static_cast<void>(co_await await_leaders(request));
+  co_return recovered;
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,27 @@
+// What the replicas' surveys say about a shard: its status, and whether it needs a forced recovery.
+// Pure.
+#pragma once
+
+#include "cluster/state/state.hpp"
+#include "strong/admin.hpp"
+#include "strong/host/shard_wire.hpp"
+
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace ouro::strong {
+
+/// The responses of the nodes that answered.
+using Census = std::map<NodeId, std::vector<ReplicaSurvey>>;
+
+ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard, const Census& census);
+
+/// The node from which to recover the shard; nothing if a majority of its voters could still
+/// return. That is the most advanced replica, or else a node without any data. Error denied if the
+/// shard may need it, and a node with a replica has neither answered nor been declared lost.
+Result<std::optional<NodeId>> choose_survivor(const cluster::State& state,
+                                              const cluster::StrongBucket& bucket, unsigned shard,
+                                              const Census& census);
+
+}  // namespace ouro::strong

@@ -1,0 +1,75 @@
+// The interface through which the HTTP API uses strong buckets.
+#pragma once
+
+#include "runtime/task.hpp"
+#include "strong/request.hpp"
+
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+/// The bucket of a request and its deadline.
+struct Target {
+  std::string bucket{};
+  Instant deadline{};
+};
+
+struct Acquire {
+  std::string name{};
+  Revision lease = 0;
+  /// In addition to the deadline. With 0, a newcomer to a held lock fails with lock_held.
+  Duration wait{};
+  Caller caller{};
+  std::stop_token stop{};  ///< Ends the wait within two seconds, as if `wait` had passed.
+};
+
+/// The changes that one client follows. For one call at a time, on the loop of its service.
+class Feed {
+ public:
+  virtual ~Feed() = default;
+
+  /// The next changes as soon as there are any; none at the deadline. Shards without a leader are
+  /// retried. Failures are final: cursor_too_old, and not_strong if the bucket was dropped.
+  virtual Task<Outcome<std::vector<Change>>> next(Instant deadline) = 0;
+  /// Ends the current wait in next(), or else the next one.
+  virtual void wake() = 0;
+  /// Resumes after everything that next() has returned, on any node.
+  virtual std::string cursor() const = 0;
+};
+
+/// Serves the clients of one data loop, on that loop only. It validates every request, sends it to
+/// the leaders of the shards concerned, and retries where that is safe. Every task ends by its
+/// deadline.
+class Service {
+ public:
+  virtual ~Service() = default;
+
+  virtual Task<Outcome<TxnResult>> execute(Target target, Txn txn) = 0;
+
+  virtual Task<Outcome<Lease>> grant_lease(Target target, std::uint64_t ttl_seconds,
+                                           Caller caller) = 0;
+  virtual Task<Outcome<Lease>> renew_lease(Target target, Revision lease, Caller caller) = 0;
+  virtual Task<Outcome<Lease>> show_lease(Target target, Revision lease) = 0;
+  /// Succeeds once the lease's keys are deleted.
+  virtual Task<Outcome<void>> revoke_lease(Target target, Revision lease, Caller caller) = 0;
+
+  virtual Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) = 0;
+  /// Releases the lock, or leaves its queue. Fails with fenced if the token is in neither place.
+  virtual Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) = 0;
+  virtual Task<Outcome<HeldLock>> show_lock(Target target, std::string name) = 0;
+  /// Up to `limit` (1 to 1,000) held locks whose names sort after `after`.
+  virtual Task<Outcome<HeldLocks>> list_locks(Target target, std::string after,
+                                              std::size_t limit) = 0;
+
+  virtual Task<Outcome<Listing>> list(Target target, List list) = 0;
+
+  /// `since` is "now", "0" (the keys of one cut, then the changes after it) or a cursor for the
+  /// same prefix. The deadline applies to this call only. The service outlives the feed.
+  virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, std::string prefix,
+                                                     std::string since) = 0;
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,171 @@
+// The Service of a data loop: validates requests and sends each to the shard that decides it.
+#include "runtime/coroutine.hpp"
+#include "strong/factory.hpp"
+#include "strong/model/encoding.hpp"
+#include "strong/service/listing.hpp"
+#include "strong/service/shard_client.hpp"
+#include "strong/service/shard_feed.hpp"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+using CallKind = RetryState::Kind;
+
+/// A wait for a lock is a series of calls, so that it can be stopped and follows a new leader.
+constexpr Duration lock_wait_slice = std::chrono::milliseconds(1500);
+constexpr Duration lock_wait_timeout = std::chrono::milliseconds(500);
+constexpr Duration lock_wait_retry_pause = std::chrono::milliseconds(50);
+constexpr std::size_t listed_locks_max = 1000;
+
+template <class T>
+Task<Outcome<T>> failed(Failure failure) {
+  co_return failure;
+}
+
+class RoutingService final : public LoopService {
+ public:
+  RoutingService(Router& router, const cluster::Metadata& metadata, Loop& loop)
+      : client_(router, metadata, loop) {}
+
+  Task<Outcome<TxnResult>> execute(Target target, Txn txn) override {
+    if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
+    const Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<TxnResult>(route.error());
+    CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
+    if (!traits_of(txn).writes) kind = CallKind::read;
+    ShardAddress home = route->address(home_of(txn, route->layout));
+    SharedBytes request = encode_shard_request(TxnCall{std::move(txn), client_.clock().wall()});
+    return call<TxnResult>({std::move(home), std::move(request), kind, target.deadline});
+  }
+
+  Task<Outcome<Lease>> grant_lease(Target target, std::uint64_t ttl_seconds,
+                                   Caller caller) override {
+    if (ttl_seconds < 1 || ttl_seconds > lease_ttl_seconds_max)
+      return failed<Lease>({FailureCode::bad_ttl, "the TTL of a lease must be 1 to " +
+                                                      std::to_string(lease_ttl_seconds_max) +
+                                                      " seconds"});
+    return call_first<Lease>(target, GrantCall{ttl_seconds, std::move(caller)}, CallKind::write);
+  }
+
+  Task<Outcome<Lease>> renew_lease(Target target, Revision lease, Caller caller) override {
+    return call_first<Lease>(target, LeaseCall{LeaseCall::Action::renew, lease, std::move(caller)},
+                             CallKind::idempotent);
+  }
+
+  Task<Outcome<Lease>> show_lease(Target target, Revision lease) override {
+    return call_first<Lease>(target, LeaseCall{LeaseCall::Action::show, lease}, CallKind::read);
+  }
+
+  Task<Outcome<void>> revoke_lease(Target target, Revision lease, Caller caller) override {
+    return call_first<void>(target, LeaseCall{LeaseCall::Action::revoke, lease, std::move(caller)},
+                            CallKind::write);
+  }
+
+  Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) override {
+    if (auto failure = check_lock_name(acquire.name)) co_return *failure;
+    if (acquire.wait < Duration::zero() ||
+        acquire.wait > std::chrono::seconds(lock_wait_seconds_max))
+      co_return Failure{FailureCode::invalid_argument,
+                        "wait must be 0 to " + std::to_string(lock_wait_seconds_max) + " seconds"};
+    const Instant until = client_.clock().now() + acquire.wait;
+    const ShardRequest request =
+        AcquireCall{acquire.name, acquire.lease, acquire.wait > Duration::zero(), acquire.caller};
+    Outcome<LockGrant> grant = co_await call_first<LockGrant>(target, request, CallKind::write);
+    const Instant deadline = target.deadline + acquire.wait;
+    while (grant && grant->position != 0 && !acquire.stop.stop_requested() && !client_.closed()) {
+      const Instant now = client_.clock().now();
+      if (now >= until) break;
+      const Duration slice = std::min(until - now, lock_wait_slice);
+      const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(slice).count();
+      const ShardRequest wait =
+          AwaitCall{grant->lease, grant->token, static_cast<std::uint32_t>(wait_ms)};
+      target.deadline = std::min(deadline, now + slice + lock_wait_timeout);
+      Outcome<LockGrant> latest = co_await call_first<LockGrant>(target, wait, CallKind::read);
+      // The place is logged, so a shard that is unavailable leaves the request queued.
+      if (latest || !latest.error().retryable())
+        grant = std::move(latest);
+      else
+        co_await sleep_until(client_.clock(), client_.clock().now() + lock_wait_retry_pause);
+    }
+    co_return grant;
+  }
+
+  Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) override {
+    if (auto failure = check_lock_name(fence.lock)) return failed<void>(std::move(*failure));
+    return call_first<void>(target, UnlockCall{std::move(fence), std::move(caller)},
+                            CallKind::write);
+  }
+
+  Task<Outcome<HeldLock>> show_lock(Target target, std::string name) override {
+    if (auto failure = check_lock_name(name)) co_return *failure;
+    const ShardRequest request = LocksCall{name, 1};
+    Outcome<HeldLocks> held = co_await call_first<HeldLocks>(target, request, CallKind::read);
+    if (!held) co_return held.error();
+    if (held->locks.empty() || held->locks[0].name != name)
+      co_return Failure{FailureCode::lock_not_found, "the lock is not held"};
+    co_return std::move(held->locks[0]);
+  }
+
+  Task<Outcome<HeldLocks>> list_locks(Target target, std::string after,
+                                      std::size_t limit) override {
+    if (!after.empty())
+      if (auto failure = check_lock_name(after)) return failed<HeldLocks>(std::move(*failure));
+    if (limit < 1 || limit > listed_locks_max)
+      return failed<HeldLocks>({FailureCode::invalid_argument,
+                                "limit must be 1 to " + std::to_string(listed_locks_max)});
+    return call_first<HeldLocks>(target, LocksCall{after + '\0', static_cast<std::uint32_t>(limit)},
+                                 CallKind::read);
+  }
+
+  Task<Outcome<Listing>> list(Target target, List list) override {
+    Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<Listing>(route.error());
+    return list_keys(client_, std::move(*route), std::move(list), target.deadline);
+  }
+
+  Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, std::string prefix,
+                                             std::string since) override {
+    Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<std::unique_ptr<Feed>>(route.error());
+    return open_feed(client_, std::move(*route), std::move(prefix), std::move(since),
+                     target.deadline);
+  }
+
+  Task<void> close() override { return client_.close(); }
+
+ private:
+  template <class T>
+  Task<Outcome<T>> call(LeaderCall request) {
+    ShardResponse response = co_await client_.call(std::move(request));
+    if constexpr (std::is_void_v<T>) {
+      const Outcome<Acknowledged> done = expect_response<Acknowledged>(std::move(response));
+      if (!done) co_return done.error();
+      co_return Outcome<void>();
+    } else {
+      co_return expect_response<T>(std::move(response));
+    }
+  }
+
+  /// Calls shard 0, which has the leases and locks.
+  template <class T>
+  Task<Outcome<T>> call_first(const Target& target, const ShardRequest& request, CallKind kind) {
+    const Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<T>(route.error());
+    return call<T>({route->address(0), encode_shard_request(request), kind, target.deadline});
+  }
+
+  ShardClient client_;
+};
+
+}  // namespace
+
+std::unique_ptr<LoopService> make_service(Router& router, const cluster::Metadata& metadata,
+                                          Loop& loop) {
+  return std::make_unique<RoutingService>(router, metadata, loop);
+}
+
+}  // namespace ouro::strong

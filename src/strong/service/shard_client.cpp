@@ -1,0 +1,86 @@
+#include "strong/service/shard_client.hpp"
+
+#include "runtime/coroutine.hpp"
+#include "runtime/inbox.hpp"
+#include "strong/model/encoding.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+constexpr Duration call_retry_pause = std::chrono::milliseconds(25);
+/// With less time left, another attempt would more likely turn a definite failure into a timeout
+/// than succeed.
+constexpr Duration call_retry_time_min = std::chrono::milliseconds(300);
+
+using IndexedResponses = Inbox<std::pair<std::size_t, ShardResponse>>;
+
+Task<void> call_into(ShardClient& client, LeaderCall call, std::size_t index,
+                     std::shared_ptr<IndexedResponses> responses) {
+  ShardResponse response = co_await client.call(std::move(call));
+  responses->send({index, std::move(response)});
+}
+
+}  // namespace
+
+ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop)
+    : router_(router),
+      metadata_(metadata),
+      clock_(loop.clock()),
+      nursery_(loop.executor(), loop.clock()) {}
+
+Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
+  const std::shared_ptr<const cluster::View> view = metadata_.view();
+  const cluster::StrongBucket* const strong = view->strong(bucket);
+  if (strong == nullptr)
+    return Failure{FailureCode::not_strong,
+                   "this request needs a bucket that was created with conflict=strong"};
+  if (strong->phase == cluster::StrongPhase::creating)
+    return Failure{FailureCode::no_leader, "the bucket is being created; retry shortly"};
+  const cluster::BucketProperties& properties = view->bucket(bucket);
+  const auto shards = static_cast<std::uint32_t>(strong->shards.size());
+  return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
+                     strong->first_era,
+                     properties.watch};
+}
+
+Task<ShardResponse> ShardClient::call(LeaderCall call) {
+  RetryState retry(call.kind);
+  while (true) {
+    const Result<SharedBytes> result = co_await router_.call(call.to, call.request, call.deadline);
+    ShardResponse response = decode_shard_response(result);
+    Failure* const failure = std::get_if<Failure>(&response);
+    if (failure == nullptr) co_return response;
+    const bool again = retry.may_retry(*failure);
+    if (!again || closed_ || call.deadline - clock_.now() < call_retry_time_min)
+      co_return retry.conclude(std::move(*failure));
+    co_await sleep_until(clock_, clock_.now() + call_retry_pause);
+  }
+}
+
+Task<std::vector<ShardResponse>> ShardClient::call_all(std::vector<LeaderCall> calls) {
+  const Failure missing{FailureCode::timeout, "a shard's leader did not respond in time"};
+  std::vector<ShardResponse> responses(calls.size(), missing);
+  const auto inbox = std::make_shared<IndexedResponses>(clock_);
+  Instant deadline = clock_.now();
+  for (std::size_t index = 0; index < calls.size(); ++index) {
+    deadline = std::max(deadline, calls[index].deadline + call_retry_pause);
+    nursery_.spawn(call_into(*this, std::move(calls[index]), index, inbox));
+  }
+  for (std::size_t left = calls.size(); left > 0; --left) {
+    auto next = co_await inbox->next(deadline);
+    if (!next) break;
+    responses[next->first] = std::move(next->second);
+  }
+  co_return responses;
+}
+
+Task<void> ShardClient::close() {
+  closed_ = true;
+  return nursery_.close();
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,61 @@
+// Sends typed requests to the leaders of shards, and retries them where that is safe.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+#include "strong/model/commit.hpp"
+#include "strong/model/messages.hpp"
+#include "strong/model/plan.hpp"
+#include "strong/router.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+/// What a node must know of a strong bucket to address its shards.
+struct BucketRoute {
+  KeyLayout layout{};
+  Era first_era = 0;
+  bool watched = false;
+
+  ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
+};
+
+struct LeaderCall {
+  ShardAddress to{};
+  SharedBytes request{};  ///< An encoded ShardRequest.
+  RetryState::Kind kind = RetryState::Kind::read;
+  Instant deadline{};
+};
+
+/// One per data loop, for use on that loop only.
+class ShardClient {
+ public:
+  ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop);
+
+  Clock& clock() { return clock_; }
+  /// For tasks that may outlive the request that started them.
+  Nursery& nursery() { return nursery_; }
+  bool closed() const { return closed_; }
+
+  /// Fails with not_strong, or with no_leader while the bucket is being created.
+  Outcome<BucketRoute> route(const std::string& bucket) const;
+
+  Task<ShardResponse> call(LeaderCall call);
+  /// Makes the calls concurrently. The responses are in their order.
+  Task<std::vector<ShardResponse>> call_all(std::vector<LeaderCall> calls);
+
+  Task<void> close();
+
+ private:
+  Router& router_;
+  const cluster::Metadata& metadata_;
+  Clock& clock_;
+  Nursery nursery_;
+  bool closed_ = false;
+};
+
+}  // namespace ouro::strong

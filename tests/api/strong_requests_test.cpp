@@ -1,0 +1,148 @@
+#include "api/strong/conditions.hpp"
+#include "api/strong/request_json.hpp"
+#include "api/strong/response_json.hpp"
+#include "tests/support/catch.hpp"
+
+#include <limits>
+#include <string>
+#include <utility>
+
+namespace ouro::api::strong_requests_test {
+namespace {
+
+using Kind = strong::Operation::Kind;
+
+template <class T>
+std::string code_of(const Checked<T>& parsed) {
+  return parsed ? "" : parsed.error().code;
+}
+
+template <class T>
+T accepted(Checked<T> parsed) {
+  REQUIRE(code_of(parsed).empty());
+  return *std::move(parsed);
+}
+
+TEST_CASE("a transaction is parsed with its fence and both branches") {
+  const Checked<strong::Txn> txn = parse_txn(R"({
+      "fence":{"lock":"job","token":"0000100000000002"},
+      "compare":[{"key":"a","op":">=","number":-9223372036854775808},
+                 {"key_base64":"/w==","etag":"\"0000100000000003\""},
+                 {"key":"c","op":"!=","value":""},{"key":"d","exists":false}],
+      "then":[{"op":"add","key":"a","by":-5},
+              {"op":"put","key":"b","value_base64":"AA==","ttl":0,"lease":"none","meta":{"By":"x"}}],
+      "else":[{"op":"delete","key":"a"}]})");
+  REQUIRE(code_of(txn).empty());
+  CHECK(txn->fence->token == 0x100000000002);
+  CHECK(txn->compare.at(0).op == strong::Compare::Op::greater_equal);
+  CHECK(txn->compare.at(0).number == std::numeric_limits<std::int64_t>::min());
+  CHECK((txn->compare.at(1).key == "\xff" && txn->compare.at(1).etag == 0x100000000003));
+  CHECK(txn->compare.at(2).target == strong::Compare::Target::value);
+  CHECK_FALSE(txn->compare.at(3).exists);
+  CHECK((txn->then.at(0).kind == Kind::add && txn->then.at(0).by == -5));
+  const strong::Operation& put = txn->then.at(1);
+  CHECK((put.value.size() == 1 && put.ttl_seconds == 0U && put.lease == 0U));
+  CHECK(put.meta == "\2by\1x");
+  CHECK(txn->otherwise.at(0).kind == Kind::remove);
+}
+
+TEST_CASE("a malformed transaction is a bad body") {
+  for (const char* const body : {
+           "",
+           "[]",
+           "{}",
+           R"({"then":[]})",
+           R"({"then":{}})",
+           R"({"then":[1]})",
+           R"({"than":[{"op":"get","key":"a"}]})",
+           R"({"then":[{"op":"swap","key":"a"}]})",
+           R"({"then":[{"op":"get"}]})",
+           R"({"then":[{"op":"get","key":""}]})",
+           R"({"then":[{"op":"get","key":"a","key_base64":"YQ=="}]})",
+           R"({"then":[{"op":"get","key":"a","value":"x"}]})",
+           R"({"then":[{"op":"put","key":"a"}]})",
+           R"({"then":[{"op":"put","key":"a","value_base64":"!"}]})",
+           R"({"then":[{"op":"put","key":"a","value":"","content_type":"a\r\nb: c"}]})",
+           R"({"then":[{"op":"put","key":"a","value":"","meta":{"a b":"c"}}]})",
+           R"({"then":[{"op":"append","key":"a","value":"","ttl":1}]})",
+           R"({"then":[{"op":"add","key":"a","by":1.5}]})",
+           R"({"then":[{"op":"add","key":"a","by":9223372036854775808}]})",
+           R"({"compare":[{"key":"a"}]})",
+           R"({"compare":[{"key":"a","exists":true,"number":1}]})",
+           R"({"compare":[{"key":"a","op":"<","value":"x"}]})",
+           R"({"compare":[{"key":"a","op":"=","number":1}]})",
+           R"({"fence":{"lock":"a"},"then":[{"op":"get","key":"a"}]})",
+       }) {
+    CAPTURE(body);
+    CHECK(code_of(parse_txn(body)) == "bad_body");
+  }
+  const std::string nested = std::string(100'000, '[') + std::string(100'000, ']');
+  CHECK(code_of(parse_txn(R"({"then":[)" + nested + "]}")) == "bad_body");
+}
+
+TEST_CASE("a list of a transaction has at most 128 items") {
+  const std::string item = R"({"op":"get","key":"[[[[[[[[[,\""})";
+  std::string items = item;
+  for (std::size_t i = 1; i < strong::txn_items_max; ++i) items.append(",").append(item);
+  CHECK(code_of(parse_txn(R"({"else":[)" + items + "]}")).empty());
+  CHECK(code_of(parse_txn(R"({"else":[)" + items + "," + item + "]}")) == "txn_too_large");
+}
+
+TEST_CASE("the TTL of a lease and the wait for a lock are bounded") {
+  CHECK(accepted(parse_lease_ttl(R"({"ttl":86400})")) == 86'400);
+  for (const char* const body : {R"({"ttl":0})", R"({"ttl":-1})", R"({"ttl":86401})"})
+    CHECK(code_of(parse_lease_ttl(body)) == "bad_ttl");
+  for (const char* const body : {"", "{}", R"({"ttl":"5"})", R"({"ttl":5,"id":1})"})
+    CHECK(code_of(parse_lease_ttl(body)) == "bad_body");
+  CHECK(accepted(parse_acquire(R"({"lease":"x","wait":60})")).wait == std::chrono::seconds(60));
+  for (const char* const body : {"{}", R"({"lease":1})", R"({"lease":"x","wait":61})"})
+    CHECK(code_of(parse_acquire(body)) == "bad_body");
+}
+
+TEST_CASE("If-Fence names one lock and one token") {
+  for (const char* const text : {"lock=job;token=0000100000000002",
+                                 "token=0000100000000002; lock=job", "job:0000100000000002"}) {
+    const strong::Fence fence = accepted(parse_fence(text));
+    CHECK((fence.lock == "job" && fence.token == 0x100000000002));
+  }
+  for (const char* const text :
+       {"", "job", "job:1", "lock=job", "lock=;token=1", "lock=a;token=1;token=2", "a=b;token=1"})
+    CHECK(code_of(parse_fence(text)) == "bad_fence");
+}
+
+TEST_CASE("a weak ETag counts for If-None-Match only") {
+  const char* const list = R"("0000100000000001", W/"0000100000000002", "other")";
+  CHECK(parse_etags(list, false).etags.size() == 1);
+  CHECK(parse_etags(list, true).etags.size() == 2);
+  CHECK_FALSE(parse_etags(list, true).any);
+  CHECK(parse_etags("*", false).any);
+}
+
+TEST_CASE("each operation of a transaction has the status of its own request") {
+  const strong::Value value{1, SharedBytes(std::string("2")), "text/plain"};
+  const strong::TxnResult result{false,
+                                 {true, false},
+                                 {{Kind::get, true, value},
+                                  {Kind::get, false},
+                                  {Kind::put, false, value},
+                                  {Kind::append, true, value},
+                                  {Kind::add, false, value},
+                                  {Kind::remove, true},
+                                  {Kind::remove, false}}};
+  CHECK(txn_result_json(result) ==
+        R"({"succeeded":false,"compared":[true,false],"results":[)"
+        R"({"status":200,"etag":"0000000000000001","value":"2","content_type":"text/plain"},)"
+        R"({"status":404},{"status":201,"etag":"0000000000000001"},)"
+        R"({"status":204,"etag":"0000000000000001"},)"
+        R"({"status":200,"etag":"0000000000000001","value":"2"},{"status":204},{"status":404}]})"
+        "\n");
+}
+
+TEST_CASE("only the last event of a shard's part of a transaction has an id") {
+  CHECK(strong_change_events({{"a", true, 1, ""}, {"b", false, 0, "next"}}) ==
+        "event: put\ndata: {\"key\":\"a\",\"etag\":\"0000000000000001\"}\n\n"
+        "id: next\nevent: delete\ndata: {\"key\":\"b\"}\n\n");
+}
+
+}  // namespace
+}  // namespace ouro::api::strong_requests_test

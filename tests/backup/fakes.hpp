@@ -1,0 +1,242 @@
+// An in-memory destination and cluster with injectable faults, for one thread.
+#pragma once
+
+#include "backup/operations/catalog.hpp"
+#include "backup/operations/create.hpp"
+#include "backup/operations/prune.hpp"
+#include "backup/operations/restore.hpp"
+#include "backup/operations/verify.hpp"
+#include "base/hash.hpp"
+
+#include <functional>
+#include <map>
+#include <string>
+
+namespace ouro::backup {
+
+/// Virtual time, and a hook before and after each step of the store and the cluster.
+struct FakeEnvironment final : Environment {
+  std::uint64_t next() override { return random.next(); }
+  Duration elapsed() override { return now; }
+  void wait(Duration time) override {
+    now += time;
+    if (on_wait) on_wait();
+  }
+  bool interrupted() override { return false; }
+  void notify(const std::string& message) override { notices += message + "\n"; }
+  void progress(const char*, std::uint64_t, std::uint64_t) override {}
+
+  WallTime wall() const {
+    return 1'800'000'000'000'000 + static_cast<WallTime>(now.count() / 1000);
+  }
+  /// An error before a step keeps it from happening, and one after it hides that it happened.
+  template <class Step>
+  auto step(const std::string& what, const Step& carry_out) -> decltype(carry_out()) {
+    if (const Status before = fault(what); !before) return before.error();
+    auto result = carry_out();
+    if (const Status after = fault("after " + what); !after) return after.error();
+    return result;
+  }
+
+  SeededRandom random{1};
+  Duration now{};
+  std::string notices;
+  std::function<void()> on_wait;
+  std::function<Status(const std::string&)> fault = [](const std::string&) { return Status(); };
+};
+
+struct MemoryStore final : ObjectStore {
+  struct Object {
+    std::string bytes;
+    WallTime modified = 0;
+  };
+
+  explicit MemoryStore(FakeEnvironment& its) : environment(its) {}
+
+  Result<std::string> get(const std::string& name) override {
+    return environment.step("get " + name, [&]() -> Result<std::string> {
+      if (!objects.contains(name)) return Error{ErrorCode::not_found, name};
+      return objects[name].bytes;
+    });
+  }
+  Status put(const std::string& name, const std::string& bytes) override {
+    return environment.step("put " + name, [&] {
+      objects[name] = {bytes, environment.wall()};
+      return Status();
+    });
+  }
+  Status remove(const std::string& name) override {
+    return environment.step("remove " + name, [&] {
+      objects.erase(name);
+      return Status();
+    });
+  }
+  Result<ObjectListing> list(const std::string& folder, const std::string& next) override {
+    return environment.step("list " + folder, [&]() -> Result<ObjectListing> {
+      ObjectListing page;
+      for (auto at = objects.lower_bound(std::max(folder, next));
+           at != objects.end() && at->first.starts_with(folder) && page.next.empty(); ++at) {
+        if (page.objects.size() == 10) page.next = at->first;
+        if (page.next.empty()) page.objects.push_back({at->first, at->second.modified});
+      }
+      return page;
+    });
+  }
+
+  std::vector<std::string> names(const std::string& prefix) const {
+    std::vector<std::string> found;
+    for (const auto& [name, object] : objects)
+      if (name.starts_with(prefix)) found.push_back(name);
+    return found;
+  }
+
+  FakeEnvironment& environment;
+  std::map<std::string, Object> objects;
+};
+
+struct MemoryCluster final : Cluster {
+  struct Bucket {
+    std::map<std::uint64_t, std::string> records{};  ///< By token.
+    std::string properties{};                        ///< Empty: not configured.
+    std::uint64_t generation = 1;
+  };
+
+  MemoryCluster(FakeEnvironment& its, std::uint64_t its_id) : environment(its), id(its_id) {}
+
+  void fill(const std::string& bucket, int keys, const std::string& value) {
+    for (int i = 0; i < keys; ++i) {
+      const std::string key = "key" + std::to_string(i);
+      append_record(buckets[bucket].records[hash64(key)] = "",
+                    {key, {{"text/plain", "", 0, value}}});
+    }
+  }
+  /// Everything that a restore must reproduce.
+  std::string contents() const {
+    std::string all;
+    for (const auto& [name, bucket] : buckets) {
+      if (!bucket.properties.empty()) all.append(name).append(bucket.properties);
+      for (const auto& [token, record] : bucket.records) all.append(name).append(record);
+    }
+    return all;
+  }
+
+  Result<ClusterInfo> info() override {
+    return environment.step("info", [&] {
+      return Result<ClusterInfo>({id, environment.wall(), 3});
+    });
+  }
+  Result<bool> encrypts_at_rest() override { return encrypts; }
+  Result<NamePage> bucket_names(const std::string& cursor) override {
+    return environment.step("names", [&]() -> Result<NamePage> {
+      const auto next = buckets.upper_bound(cursor);
+      return next == buckets.end() ? NamePage() : NamePage{{next->first}, next->first};
+    });
+  }
+  Result<BucketState> bucket(const std::string& name, bool) override {
+    return environment.step("bucket " + name, [&]() -> Result<BucketState> {
+      const Bucket& found = buckets[name];
+      const bool configured = !found.properties.empty();
+      return BucketState{{name, configured, found.generation, configured ? found.properties : "{}"},
+                         found.records.empty()};
+    });
+  }
+  Result<RecordPage> read(const PageRequest& request) override {
+    return environment.step("read " + request.bucket, [&]() -> Result<RecordPage> {
+      const Bucket& from = buckets[request.bucket];
+      if (from.generation != request.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      RecordPage page{"", 0, down};
+      auto at = from.records.lower_bound(request.cursor.empty() ? request.range.first
+                                                                : std::stoull(request.cursor));
+      const auto end = from.records.upper_bound(request.range.last);
+      for (std::size_t left = std::min<std::size_t>(request.limit, 5); at != end && left > 0;
+           --left, ++keys_read)
+        page.records += at++->second;
+      if (at != end) page.cursor = std::to_string(page.token = at->first);
+      return page;
+    });
+  }
+  Result<std::string> export_access() override { return access; }
+  Status import_access(const std::string& json) override {
+    access = json;
+    return {};
+  }
+  Status configure(const std::string& name, const std::string& properties) override {
+    return environment.step("configure " + name, [&] {
+      buckets[name].properties = properties;
+      return Status();
+    });
+  }
+  Status drop(const std::string& name, bool keep) override {
+    return environment.step("drop " + name, [&] {
+      buckets[name] = {{}, keep ? buckets[name].properties : "", buckets[name].generation + 1};
+      return Status();
+    });
+  }
+  Result<std::uint64_t> write(const RecordBatch& batch) override {
+    return environment.step("write " + batch.bucket, [&]() -> Result<std::uint64_t> {
+      Bucket& to = buckets[batch.bucket];
+      if (to.generation != batch.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      for (RecordIterator each(batch.records); each.next(); ++keys_written) {
+        std::string& stored = to.records[hash64(each.record().key)];
+        if (batch.repeated) stored.clear();
+        stored += each.encoded();  // a blind second write can leave a sibling
+      }
+      return std::uint64_t{0};
+    });
+  }
+
+  FakeEnvironment& environment;
+  std::uint64_t id;
+  std::map<std::string, Bucket> buckets;
+  std::string access = "{}";
+  std::vector<std::string> down;
+  bool encrypts = false;
+  std::size_t keys_read = 0, keys_written = 0;
+};
+
+/// A source with a small, a large and an empty bucket; an empty target; and a destination.
+struct BackupWorld {
+  BackupWorld() {
+    source.fill("small", 3, "s");
+    source.fill("large", 60, "some value");
+    source.buckets["large"].properties = R"({"n":2})";
+    source.buckets["empty"].properties = R"({"ttl":5})";
+  }
+
+  Repository repository() { return {store, environment, keys, std::chrono::seconds(60)}; }
+  Result<CreateReport> create(bool resume = false) { return create_of(source, resume); }
+  Result<CreateReport> create_of(Cluster& cluster, bool resume = false) {
+    Repository to = repository();
+    return create_backup(cluster, to, {1, false, resume, {60, 60, 200}, 10});
+  }
+  Result<RestoreReport> restore(RestoreOptions options = {}) {
+    Repository from = repository();
+    options.workers = 1;
+    return restore_backup(target, from, options);
+  }
+  Result<PruneReport> prune(std::size_t keep) {
+    Repository at = repository();
+    return prune_backups(at, {keep, false, 1});
+  }
+  /// All problems of all backups, or the error.
+  std::string problems() {
+    Repository at = repository();
+    const auto backups = verify_backups(at, "", 1);
+    if (!backups) return backups.error().message;
+    std::string text;
+    for (const VerifiedBackup& each : *backups)
+      for (const std::string& problem : each.problems) text += problem;
+    return text;
+  }
+  void heal() {
+    environment.fault = [](const std::string&) { return Status(); };
+  }
+
+  FakeEnvironment environment;
+  MemoryStore store{environment};
+  MemoryCluster source{environment, 1};
+  MemoryCluster target{environment, 2};
+  const Keyring* keys = nullptr;
+};
+
+}  // namespace ouro::backup

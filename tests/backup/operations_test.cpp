@@ -1,0 +1,267 @@
+#include "backup/operations/restore_plan.hpp"
+#include "tests/backup/fakes.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::backup::operations_test {
+namespace {
+
+RestoreOptions replacing() {
+  RestoreOptions options;
+  options.may_replace = [](const std::vector<std::string>&) { return true; };
+  return options;
+}
+
+enum class Fault { crash, one_timeout };
+
+/// Fails step number `at`, and after a crash all later ones. Sets `reached` if it gets that far.
+void inject(BackupWorld& world, Fault fault, int at, bool& reached) {
+  reached = false;
+  world.environment.fault = [fault, at, &reached, count = 0](const std::string&) mutable -> Status {
+    const bool fails = fault == Fault::crash ? count++ >= at : count++ == at;
+    reached = reached || fails;
+    if (!fails) return {};
+    return Error{fault == Fault::crash ? ErrorCode::closed : ErrorCode::timeout, "injected"};
+  };
+}
+
+TEST_CASE("a restore reproduces keys and properties, and users only on request") {
+  BackupWorld world;
+  world.source.access = R"({"users":["ana"]})";
+  const auto created = world.create();
+  REQUIRE(created.has_value());
+  CHECK(created->summary.keys == 63);
+  CHECK(created->summary.buckets == 3);
+  REQUIRE(world.restore().has_value());
+  CHECK(world.target.contents() == world.source.contents());
+  CHECK(world.target.access == "{}");
+
+  RestoreOptions options{"1", {"small"}, "copy", true};
+  REQUIRE(world.restore(options).has_value());
+  CHECK(world.target.buckets["copy"].records == world.source.buckets["small"].records);
+  CHECK(world.target.access == world.source.access);
+  CHECK(world.store.names("locks/").empty());
+  CHECK(world.store.names("restores/").empty());
+}
+
+TEST_CASE("the next backup reuses unchanged chunks and rewrites a damaged one") {
+  BackupWorld world;
+  REQUIRE(world.create().has_value());
+  const std::string victim = world.store.names("chunks/").front();
+  world.store.objects[victim].bytes[20] ^= 1;
+  CHECK(world.problems().find(victim + " is damaged") != std::string::npos);
+  const auto second = world.create();
+  REQUIRE(second.has_value());
+  CHECK(second->chunks_written == 1);
+  CHECK(world.problems().empty());
+
+  world.source.fill("large", 1, "another value");
+  const auto third = world.create();
+  REQUIRE(third.has_value());
+  CHECK(third->chunks_written <= 2);
+  CHECK(third->chunks_reused >= 14);
+}
+
+TEST_CASE("a non-empty bucket is replaced only on request, and only by an intact backup") {
+  BackupWorld world;
+  REQUIRE(world.create().has_value());
+  world.target.fill("small", 5, "precious");
+  const std::string before = world.target.contents();
+  CHECK(world.restore().error().code == ErrorCode::exists);
+
+  const std::string victim = world.store.names("chunks/").back();
+  const auto saved = world.store.objects.extract(victim);
+  CHECK(world.restore(replacing()).error().code == ErrorCode::corruption);
+  CHECK(world.environment.notices.find(victim + " is missing") != std::string::npos);
+  CHECK(world.target.contents() == before);
+
+  world.store.objects[victim] = saved.mapped();
+  REQUIRE(world.restore(replacing()).has_value());
+  CHECK(world.target.contents() == world.source.contents());
+}
+
+TEST_CASE("a fault at any step of a backup harms no earlier one, and the backup can be finished") {
+  BackupWorld base;
+  REQUIRE(base.create().has_value());
+  for (const Fault fault : {Fault::crash, Fault::one_timeout}) {
+    bool reached = true;
+    for (int step = 0; reached; ++step) {
+      CAPTURE(step);
+      BackupWorld world;
+      world.store.objects = base.store.objects;
+      world.source.fill("large", 30, "new value");
+      inject(world, fault, step, reached);
+      const bool finished = world.create().has_value();
+      world.heal();
+      REQUIRE((finished || fault == Fault::crash));
+      REQUIRE(world.problems().empty());
+      if (!finished) REQUIRE(world.create(true).has_value());
+      REQUIRE(world.restore().has_value());
+      REQUIRE(world.target.contents() == world.source.contents());
+    }
+  }
+}
+
+TEST_CASE("a fault at any step of a restore is repaired by repeating the command") {
+  BackupWorld base;
+  REQUIRE(base.create().has_value());
+  for (const Fault fault : {Fault::crash, Fault::one_timeout}) {
+    bool reached = true;
+    for (int step = 0; reached; ++step) {
+      CAPTURE(step);
+      BackupWorld world;
+      world.store.objects = base.store.objects;
+      world.target.fill("large", 70, "to be replaced");
+      inject(world, fault, step, reached);
+      const bool finished = world.restore(replacing()).has_value();
+      world.heal();
+      REQUIRE((finished || fault == Fault::crash));
+      if (!finished) REQUIRE(world.restore(replacing()).has_value());
+      REQUIRE(world.target.contents() == world.source.contents());
+    }
+  }
+}
+
+TEST_CASE("a fault at any step of a prune leaves every remaining backup intact") {
+  BackupWorld base;
+  for (const char* const value : {"first", "second", "third"}) {
+    base.source.fill("large", 20, value);
+    REQUIRE(base.create().has_value());
+  }
+  bool reached = true;
+  for (int step = 0; reached; ++step) {
+    CAPTURE(step);
+    BackupWorld world;
+    world.store.objects = base.store.objects;
+    inject(world, Fault::crash, step, reached);
+    static_cast<void>(world.prune(1));
+    world.heal();
+    REQUIRE(world.problems().empty());
+    REQUIRE(world.prune(1).has_value());
+    Repository repository = world.repository();
+    REQUIRE(world.store.names("manifests/") == std::vector{base.store.names("manifests/").back()});
+    const auto index = repository.read_index(world.store.names("manifests/").front());
+    REQUIRE(index->chunks.size() == world.store.names("chunks/").size());
+  }
+}
+
+TEST_CASE(
+    "resumed runs skip finished work, and a restore does not resume into a truncated bucket") {
+  BackupWorld world;
+  const auto fail_after = [&world](const std::size_t& counter) {
+    world.environment.fault = [&counter](const std::string& step) -> Status {
+      if (counter < 50 || (step != "read large" && step != "write large")) return {};
+      return Error{ErrorCode::io, "injected"};
+    };
+  };
+  fail_after(world.source.keys_read);
+  REQUIRE(!world.create());
+  world.heal();
+  world.source.keys_read = 0;
+  CHECK(world.create(true)->resumed);
+  CHECK(world.source.keys_read < 45);
+
+  fail_after(world.target.keys_written);
+  REQUIRE(!world.restore());
+  world.heal();
+  SECTION("unchanged") {
+    CHECK(world.restore()->resumed);
+    CHECK(world.target.keys_written == 63);
+    CHECK(world.target.contents() == world.source.contents());
+  }
+  SECTION("truncated and used") {
+    REQUIRE(world.target.drop("large", true).has_value());
+    world.target.fill("large", 1, "new");
+    CHECK(world.restore().error().code == ErrorCode::exists);
+  }
+}
+
+TEST_CASE(
+    "a bucket that is truncated during its backup is read again, and missed nodes are recorded") {
+  BackupWorld world;
+  world.source.down = {"n3"};
+  world.environment.fault = [&world](const std::string&) {
+    MemoryCluster::Bucket& large = world.source.buckets["large"];
+    if (world.source.keys_read > 60 && large.generation == 1) {
+      large = {{}, large.properties, 2};
+      world.source.fill("large", 20, "after");
+    }
+    return Status();
+  };
+  const auto created = world.create();
+  REQUIRE(created.has_value());
+  CHECK(created->summary.keys == 23);
+  CHECK(created->summary.missed == std::vector<std::string>{"n3"});
+  REQUIRE(world.restore().has_value());
+  CHECK(world.target.contents() == world.source.contents());
+}
+
+TEST_CASE("prune counts complete backups for each cluster, and deletes only what it understands") {
+  BackupWorld world;
+  world.target.fill("other", 2, "of the second cluster");
+  REQUIRE(world.create_of(world.target).has_value());
+  REQUIRE(world.create().has_value());
+  const auto intact = world.store.objects;
+  world.source.fill("small", 1, "changed");
+  REQUIRE(world.create().has_value());
+  world.store.objects["chunks/notes.txt"] = {"not ours"};
+
+  SECTION("a backup with a missing chunk does not count") {
+    std::erase_if(world.store.objects, [&](const auto& object) {
+      return chunk_in_name(object.first) && !intact.contains(object.first);
+    });
+    CHECK(world.prune(1)->deleted.empty());
+  }
+  SECTION("an unreadable manifest stops it") {
+    world.store.objects[world.store.names("manifests/").front()].bytes.pop_back();
+    const std::size_t count = world.store.objects.size();
+    CHECK(world.prune(1).error().code == ErrorCode::corruption);
+    CHECK(world.store.objects.size() == count);
+  }
+  SECTION("the other cluster's older backup stays") {
+    const auto report = world.prune(1);
+    REQUIRE(report->deleted.size() == 1);
+    CHECK(sequence_of(report->deleted.front()) == 2);
+    CHECK(report->chunks_deleted == 1);
+    CHECK(world.problems().empty());
+    CHECK(world.store.objects.contains("chunks/notes.txt"));
+  }
+}
+
+TEST_CASE("an encrypted backup needs its key, except to be pruned") {
+  BackupWorld world;
+  world.source.encrypts = true;
+  CHECK(world.create().error().code == ErrorCode::invalid_argument);
+  const Keyring right = *Keyring::parse(generate_key_file(world.environment));
+  const Keyring wrong = *Keyring::parse(generate_key_file(world.environment));
+  world.keys = &right;
+  REQUIRE(world.create().has_value());
+  CHECK(world.create()->chunks_written == 0);
+  for (const auto& [name, object] : world.store.objects)
+    CHECK(object.bytes.find("small") == std::string::npos);
+  for (const Keyring* const keys : {&wrong, static_cast<const Keyring*>(nullptr)}) {
+    world.keys = keys;
+    CHECK(world.restore().error().code == ErrorCode::invalid_argument);
+  }
+  CHECK(world.prune(1)->deleted.size() == 1);
+  world.keys = &right;
+  REQUIRE(world.restore().has_value());
+  CHECK(world.target.contents() == world.source.contents());
+}
+
+TEST_CASE("quorums are lowered to the size of the target cluster") {
+  const auto fitted = fit_properties({"b", true, 1, R"({"n":5,"r":"quorum","w":4})"}, 3);
+  CHECK(fitted->final == R"({"n":5,"r":"quorum","w":3})");
+  CHECK(fitted->lowered);
+}
+
+TEST_CASE("the default backup is never a guess between clusters") {
+  const std::vector<CatalogEntry> catalog{{{"a", 1}}, {{"b", 2}}};
+  CHECK(*latest_backup(catalog, 1) == "a");
+  CHECK(latest_backup(catalog, 3).error().code == ErrorCode::invalid_argument);
+  CHECK(*latest_backup({catalog.front()}, 3) == "a");
+  CHECK(latest_backup({catalog.front(), {{"c"}, "damaged"}}, 1).error().code ==
+        ErrorCode::corruption);
+}
+
+}  // namespace
+}  // namespace ouro::backup::operations_test

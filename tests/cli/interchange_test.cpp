@@ -1,0 +1,189 @@
+#include "cli/interchange/batch_operation.hpp"
+#include "cli/interchange/export_line.hpp"
+#include "cli/interchange/record_input.hpp"
+#include "cli/terminal_text.hpp"
+#include "tests/support/catch.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cli::interchange_test {
+namespace {
+
+using namespace std::string_literals;
+using Json = nlohmann::ordered_json;
+using Cases = std::vector<std::pair<std::string, std::string>>;
+
+constexpr std::int64_t now_ms = 1'767'225'600'000;  // 2026-01-01T00:00:00Z
+
+struct Parsed {
+  std::vector<ImportRecord> records;
+  std::string pairs;  ///< "key=value;" for each record
+  std::string error;
+  std::string warnings;
+};
+
+ImportOptions into(std::string bucket) {
+  ImportOptions options;
+  options.bucket = std::move(bucket);
+  return options;
+}
+
+Parsed parse(const std::string& text, ImportOptions options = into("b")) {
+  Parsed parsed;
+  options.warn = [&parsed](const std::string& warning) { parsed.warnings += warning + "\n"; };
+  const auto reader = open_records(source_of(text, 3), options);
+  if (!reader) parsed.error = reader.error().message;
+  while (parsed.error.empty()) {
+    const auto record = (*reader)->next();
+    if (!record) parsed.error = record.error().message;
+    if (!record || !*record) break;
+    parsed.records.push_back(**record);
+    parsed.pairs += (*record)->key + "=" + (*record)->values.front().bytes + ";";
+  }
+  return parsed;
+}
+
+std::string operation(const std::string& line, const std::string& bucket = "b") {
+  const Parsed parsed = parse(line, into(bucket));
+  if (parsed.records.empty()) return parsed.error;
+  const ImportRecord& record = parsed.records.front();
+  if (has_expired(record.values.front(), now_ms)) return "expired";
+  return put_operation({record.bucket, record.key, "", "", now_ms}, record.values.front());
+}
+
+void check_contains(const std::string& text, const std::string& part) {
+  CAPTURE(text, part);
+  CHECK(text.find(part) != std::string::npos);
+}
+
+TEST_CASE("a key's line becomes the write that makes it again") {
+  const std::string fields = R"("key":"k","value":"v","content_type":"a/b","meta":{"by":"Ana"}})";
+  CHECK(operation(R"({"bucket":"b",)" + fields, "") == R"({"op":"put","bucket":"b",)" + fields);
+  CHECK(operation(R"({"bucket":"b",)" + fields, "c") == R"({"op":"put","bucket":"c",)" + fields);
+}
+
+TEST_CASE("an expiry is read with its offset, or rejected") {
+  for (const auto& [expires, expected] :
+       Cases{{R"("2026-01-01T01:00:00.000Z")", R"("ttl":3600})"},
+             {R"("2026-01-01T01:00:00.001Z")", R"("ttl":3601})"},
+             {R"("2026-01-01 01:00Z")", R"("ttl":3600})"},
+             {R"("2025-12-31T17:00:00-08:00")", R"("ttl":3600})"},
+             {R"("2026-01-01T06:30:00+0530")", R"("ttl":3600})"},
+             {R"("2026-01-01T01:00:00")", R"("ttl":3600})"},
+             {"1767229200", R"("ttl":3600})"},
+             {"null", R"("ttl":0})"},
+             {R"("2026-01-01T00:00:00.000Z")", "expired"},
+             {R"("2026-01-02")", "no time zone"},
+             {R"("2026-02-30T00:00:00Z")", R"(line 1: field "expires")"},
+             {R"("01/02/2030")", R"(line 1: field "expires")"},
+             {R"("tomorrow")", R"(line 1: field "expires")"},
+             {"1767229200000", R"(line 1: field "expires")"},
+             {"47484.5", R"(line 1: field "expires")"}})
+    check_contains(operation(R"({"key":"k","value":"v","expires":)" + expires + "}"), expected);
+}
+
+TEST_CASE("the format of an input is recognized by its content") {
+  for (const auto& [text, expected] : Cases{
+           {"", ""},
+           {"[]", ""},
+           {"{\"key\":\"a\",\"value\":\"1\"}\r\n \r\n{\"key\":2,\"value\":\"\\u00e9\"}",
+            "a=1;2=é;"},
+           {"[\n {\"key\": \"a\", \"value\": {\n \"n\": 12345678901234567890123}}\n]",
+            R"(a={"n":12345678901234567890123};)"},
+           {R"([{"key":"a","flags":0,"value":"MQ=="}])", "a=1;"},
+           {R"({"count":2,"header":{},"kvs":[{"key":"YQ==","value":"MQ=="},{"key":"Yg=="}],"x":1})",
+            "a=1;b=;"},
+           {R"({"header":{"cluster_id":1}})", ""},
+           {R"({"key":"YQ==","create_revision":2,"mod_revision":2,"value":"MQ=="})", "a=1;"},
+           {"key,value\na,\"1,\"\"2\"\"\r\n3\"\n", "a=1,\"2\"\r\n3;"},
+           {"\xef\xbb\xbfsep=;\r\nCities;\r\n;\r\nValue ;KEY;\r\n1,5;a;\r\n;;\r\n", "a=1,5;"},
+           {"key\tvalue\ra\tx\"y\r", "a=x\"y;"},
+           {"key, value\na, \"1, 2\"\n", "a=1, 2;"},
+           {"\xff\xfek\0e\0y\0,\0v\0a\0l\0u\0e\0\n\0a\0,\0\x3d\xd8\x00\xde"s, "a=😀;"}}) {
+    const Parsed parsed = parse(text);
+    CAPTURE(escaped(text), parsed.error);
+    CHECK(parsed.error.empty());
+    CHECK(parsed.pairs == expected);
+  }
+}
+
+TEST_CASE("an error names the line and the field") {
+  const std::string good = "{\"key\":\"a\",\"value\":\"1\"}\n";
+  for (const auto& [text, expected] :
+       Cases{{"x", "line 1: \"x\" is neither JSON nor a CSV header"},
+             {good + R"({"key":"k"})", R"(line 2: missing field "value")"},
+             {good + R"({"value":"v"})", R"(line 2: missing field "key")"},
+             {good + R"({"key":"k","value":null})", R"(line 2: field "value" is null)"},
+             {good + R"({"key":"k","value":"1","value":"2"})", R"(line 2: field "value" appears)"},
+             {good + R"({"key":"k","value":"","value_base64":""})", R"(field "value" conflicts)"},
+             {good + R"({"key":"k","value_base64":"?"})", R"(line 2: field "value_base64" is not)"},
+             {good + R"({"key":"k","value":[1,]})", R"(line 2: field "value" is not valid JSON)"},
+             {good + R"({"key":"k","value":"v","ttl":-1})", R"(line 2: field "ttl")"},
+             {good + "{\"key\":\"k\",\"value\":\"v\n" + good, "line 2: invalid JSON"},
+             {"[" + good, "line 2: invalid JSON: expected ',' or ']'"},
+             {"key,value\n\"a\nb\",1\nc,1,5\n", "line 4: column 3 holds \"5\" but has no header"},
+             {"key,value\na\n", R"(line 2: the row ends before column "value")"},
+             {"key,value\na,\"1\n", "line 2: column 2 has a quote that is never closed"},
+             {"key,value\na,S\xe3o\n", R"(line 2: column "value" is not UTF-8)"},
+             {"key,value,Value\n", R"(line 1: column "Value" appears twice)"},
+             {"key;value;ttl\na;1;3.600\n", R"(line 2: field "ttl")"},
+             {"key,value,expires\na,1,2030-01-01T00:00:00\n", "pass --utc-offset"},
+             {"PK\3\4", "workbook"},
+             {"\x1f\x8b\x08", "truncated"}})
+    check_contains(parse(text).error, expected);
+  CHECK(parse(good, into("")).error == "line 1 has no bucket; pass --bucket");
+}
+
+TEST_CASE("each unknown field is reported once") {
+  const std::string line = R"({"key":"a","value":"1","TTL":60})";
+  CHECK(parse(line + line).warnings == "line 1: ignoring unknown field \"TTL\"\n");
+}
+
+TEST_CASE("rows that may not be data are stored with a warning") {
+  const Parsed parsed = parse("key,value\na,1\nb,\nTotal,1\n");
+  CHECK(parsed.pairs == "a=1;b=;Total=1;");
+  check_contains(parsed.warnings, "line 3: a row has no value");
+  check_contains(parsed.warnings, "line 4: the row looks like a totals row");
+}
+
+TEST_CASE("options name the key, the value and the encoding") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  CHECK(parse(R"({"id": 7, "n": 1.10})", options).pairs == R"(7={"id": 7, "n": 1.10};)");
+  CHECK(parse("ID;Name\n007;Ann\n", options).pairs == R"(007={"ID":"007","Name":"Ann"};)");
+  options.value_field = "name";
+  options.encoding = "ISO-8859-1";
+  CHECK(parse("ID;Name\n1;S\xe3o\n", options).pairs == "1=São;");
+}
+
+TEST_CASE("of a response, what belongs to the value is exported") {
+  const Json result = Json::parse(R"({"status":200,"etag":"1","context":"c","value":"v",)"
+                                  R"("content_type":"t","expires":"e","meta":{}})");
+  CHECK(export_line("b", {{"key", "k"}}, result) ==
+        R"({"bucket":"b","key":"k","value":"v","content_type":"t","expires":"e","meta":{}})");
+}
+
+TEST_CASE("a line shows the newest sibling and carries the others") {
+  const Json result = Json::parse(R"({"status":300,"values":[{"value":"new"},{"value":"old"}]})");
+  const std::string line = export_line("b", {{"key", "k"}}, result);
+  CHECK(line ==
+        R"({"bucket":"b","key":"k","value":"new","ttl":0,"siblings":[{"value":"old","ttl":0}]})");
+  const Parsed parsed = parse(line);
+  REQUIRE(parsed.records.size() == 1);
+  REQUIRE(parsed.records[0].values.size() == 2);
+  CHECK(parsed.records[0].values[1].bytes == "old");
+}
+
+TEST_CASE("escaped text cannot control a terminal") {
+  const std::string text = escaped("a\x1b[2J\n\t\0\xff\xc2\x9b\xe2\x80\xa8 é\\"s);
+  CHECK(text == R"(a\x1b[2J\n\t\x00\xff\u009b\u2028 é\)");
+  CHECK(escaped(text) == text);
+  CHECK(escaped_lines("a\r\n\tb") == "a\\r\n\tb");
+}
+
+}  // namespace
+}  // namespace ouro::cli::interchange_test

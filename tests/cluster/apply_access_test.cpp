@@ -1,0 +1,144 @@
+#include "cluster/state/access_rules.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "raft/types.hpp"
+#include "tests/cluster/state_fixture.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::cluster::apply_access_test {
+namespace {
+
+using namespace testing;
+
+const std::string first_id = "00000000000000a1", second_id = "00000000000000b2";
+
+ChangeAccess role_change(const std::string& name, std::optional<Role> role) {
+  ChangeAccess change;
+  change.roles[name] = std::move(role);
+  return change;
+}
+
+ChangeAccess user_change(const std::string& name, std::optional<User> user) {
+  ChangeAccess change;
+  change.users[name] = std::move(user);
+  return change;
+}
+
+ChangeAccess new_token(const std::string& id, const std::string& user, std::uint64_t expires = 0) {
+  ChangeAccess change;
+  change.tokens[id] = AccessToken{user, std::string(token_digest_size, 'd'), 1, expires, 0};
+  return change;
+}
+
+ChangeAccess revocation(const std::string& id) {
+  ChangeAccess change;
+  change.tokens[id] = std::nullopt;
+  return change;
+}
+
+Role reader() { return {{Grant{"b", "secret-prefix/", Verb::read}}}; }
+
+State with_one_token() {
+  State state = founded(3);
+  done(state, role_change("r", reader()));
+  done(state, user_change("u", User{{"r", "monitor"}}));
+  done(state, new_token(first_id, "u"));
+  return state;
+}
+
+TEST_CASE("a snapshot holds users, roles and tokens") {
+  const State state = with_one_token();
+  const Result<State> read = decode_state(encode_state(state));
+  REQUIRE(read.has_value());
+  CHECK(read->access.revision == state.epoch);
+  CHECK(read->access.roles.at("r") == reader());
+  CHECK(read->access.users.at("u") == state.access.users.at("u"));
+  CHECK(read->access.tokens.at(first_id) == state.access.tokens.at(first_id));
+  CHECK(read->access.tokens.at(first_id).epoch == state.epoch);
+}
+
+TEST_CASE("changes of access need feature level 2") {
+  CHECK(check_level(command(role_change("r", reader())), 1).has_error());
+  CHECK(check_level(command(role_change("r", reader())), 2).has_value());
+}
+
+TEST_CASE("a role or user that is created again does not bring back earlier access") {
+  State state = with_one_token();
+  done(state, role_change("r", std::nullopt));
+  done(state, role_change("r", reader()));
+  CHECK(state.access.users.at("u").roles == std::vector<std::string>{"monitor"});
+  done(state, user_change("u", std::nullopt));
+  done(state, user_change("u", User{{"r"}}));
+  CHECK(state.access.tokens.empty());
+}
+
+TEST_CASE("an invalid part leaves the whole change unapplied") {
+  State state = with_one_token();
+  ChangeAccess change = role_change("new", reader());
+  change.users["v"] = User{{"new", "missing"}};
+  CHECK(refused(state, change).code == ErrorCode::invalid_argument);
+  for (const Grant& grant : {Grant{"", "", Verb::read}, Grant{"b", "", Verbs()},
+                             Grant{"b*", "", Verb::read}, Grant{"b", "", Verb::cluster},
+                             Grant{"b", "p", Verb::bucket_admin}, Grant{"*", "p", Verb::auth}})
+    refused(state, role_change("bad", Role{{grant}}));
+  for (const char* const name : {"admin", "operator", "monitor", "", "..", "a/b"}) {
+    refused(state, role_change(name, reader()));
+    refused(state, role_change(name, std::nullopt));
+  }
+  refused(state, new_token(second_id, "nobody"));
+  CHECK(refused(state, new_token(first_id, "u")).code == ErrorCode::exists);
+  CHECK(refused(state, revocation(second_id)).code == ErrorCode::not_found);
+  unchanged(state, role_change("r", reader()));
+}
+
+TEST_CASE("an admin token is enrolled once, and a new one restores the user admin") {
+  State state = founded(3);
+  ChangeAccess enrollment = new_token(first_id, "admin");
+  enrollment.enroll = true;
+  done(state, enrollment);
+  CHECK(state.access.tokens.at(first_id).epoch == 0);
+  done(state, user_change("admin", std::nullopt));
+  unchanged(state, enrollment);
+  enrollment = new_token(second_id, "admin");
+  enrollment.enroll = true;
+  done(state, enrollment);
+  CHECK(state.access.users.at("admin").roles == std::vector<std::string>{"admin"});
+  CHECK_FALSE(state.access.tokens.contains(first_id));
+}
+
+TEST_CASE("expiry deletes only the tokens whose time has come") {
+  State state = with_one_token();
+  done(state, new_token(second_id, "u", 500));
+  ChangeAccess expiry;
+  expiry.expired_until = 499;
+  unchanged(state, expiry);
+  expiry.expired_until = 500;
+  done(state, expiry);
+  CHECK(state.access.tokens.size() == 1);
+  CHECK(state.access.tokens.contains(first_id));
+}
+
+TEST_CASE("the largest policy fits into one command") {
+  State state = founded(3);
+  const Role large{std::vector<Grant>(100, Grant{"b", std::string(1000, 'p'), Verb::read})};
+  ChangeAccess all;
+  for (int i = 0; i < 9; ++i) all.roles["r" + std::to_string(i)] = large;
+  done(state, all);
+  CHECK(refused(state, role_change("more", large)).code == ErrorCode::busy);
+  const std::size_t flags = AccessLimits::roles + AccessLimits::users;
+  CHECK(AccessLimits::policy_bytes + flags + 1000 < raft::command_size_max);
+  CHECK(decode_command(encode_command(command(all))).has_value());
+}
+
+TEST_CASE("neither the summary nor the cluster's history names a prefix") {
+  State state = founded(3);
+  const std::size_t entries = state.audit.size();
+  CHECK(done(state, role_change("r", reader())).what ==
+        "role r grants read on a prefix of bucket b");
+  CHECK(state.audit.size() == entries);
+}
+
+}  // namespace
+}  // namespace ouro::cluster::apply_access_test

@@ -1,0 +1,47 @@
+// The TLS keys of nodes in the metadata.
+#include "cluster/state/command_codec.hpp"
+#include "tests/cluster/state_fixture.hpp"
+
+namespace ouro::cluster::apply_node_keys_test {
+namespace {
+
+using namespace testing;
+
+Join join_with(std::uint64_t instance, const std::string& key) {
+  Join made = join(instance, "pod");
+  made.key = key;
+  return made;
+}
+
+TEST_CASE("a node may change its key, but not to that of another node") {
+  State state = founded(2);
+  done(state, SetNodeKey{NodeId(1), "a"});
+  unchanged(state, SetNodeKey{NodeId(1), "a"});
+  done(state, SetNodeKey{NodeId(1), "b"});
+  CHECK(refused(state, SetNodeKey{NodeId(2), "b"}).code == ErrorCode::denied);
+  CHECK(refused(state, join_with(9, "b")).code == ErrorCode::denied);
+  CHECK(refused(state, SetNodeKey{NodeId(2), ""}).code == ErrorCode::invalid_argument);
+  CHECK(decode_state(encode_state(state))->node_keys == state.node_keys);
+}
+
+TEST_CASE("the last key of a removed node stays banned, and its name is free") {
+  State state = founded(2);
+  const NodeId node = done(state, join_with(9, "first")).node;
+  unchanged(state, join_with(9, "first"));
+  done(state, SetNodeKey{node, "last"});
+  done(state, Unstage{node});
+  CHECK(refused(state, SetNodeKey{node, "other"}).code == ErrorCode::denied);
+  CHECK(refused(state, join_with(10, "last")).message.find("removed") != std::string::npos);
+  CHECK(done(state, join_with(10, "new")).node != node);
+}
+
+TEST_CASE("keys enter the log only from feature level 2") {
+  CHECK(check_level(command(join(9, "pod")), 1).has_value());
+  CHECK_FALSE(check_level(command(join_with(9, "a")), 1).has_value());
+  CHECK_FALSE(check_level(command(SetNodeKey{NodeId(1), "a"}), 1).has_value());
+  const Result<Command> read = decode_command(encode_command(command(join_with(9, "a"))));
+  CHECK(std::get<Join>(read->body).key == "a");
+}
+
+}  // namespace
+}  // namespace ouro::cluster::apply_node_keys_test

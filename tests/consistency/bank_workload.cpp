@@ -1,0 +1,109 @@
+// Conditional transfers between ten accounts. Every read of all accounts, by a transaction or by a
+// snapshot list, must show the same total and no overdraft. Transfers are retried with idempotency
+// keys, and a counter per client shows that none is applied twice.
+#include "tests/consistency/rest_client.hpp"
+
+namespace ouro::consistency {
+namespace {
+
+class BankWorkload final : public Workload {
+ public:
+  explicit BankWorkload(RestClient& client) : client_(client) {}
+
+  Task<void> prepare() override {
+    Json body;
+    body["compare"][0] = {{"key", account(0)}, {"exists", false}};
+    for (std::uint64_t i = 0; i < accounts; ++i)
+      body["then"].push_back(
+          {{"op", "put"}, {"key", account(i)}, {"value", std::to_string(opening_balance)}});
+    const RestResponse response = co_await client_.send_until_answered(client_.transaction(body));
+    client_.has_status(response, {200});
+  }
+
+  Task<bool> step(unsigned client) override {
+    const std::uint64_t choice = client_.random().below(5);
+    if (choice == 0) return audit_by_transaction();
+    return choice == 1 ? audit_by_snapshot() : transfer("transfers/" + std::to_string(client));
+  }
+
+  Task<void> verify() override {
+    const Values balances = co_await client_.final_snapshot("account/");
+    audit(balances, "the final snapshot");
+    const Values counters = co_await client_.final_snapshot("transfers/");
+    for (const auto& [name, count] : transfers_) {
+      const std::int64_t stored = counters.contains(name) ? std::stoll(counters.at(name)) : 0;
+      if (stored >= count.applied && stored <= count.applied + count.unknown) continue;
+      const Json facts{{name, stored}, {"applied", count.applied}, {"unknown", count.unknown}};
+      client_.report("bank: transfers were lost or repeated: " + facts.dump());
+    }
+  }
+
+ private:
+  static constexpr std::uint64_t accounts = 10;
+  static constexpr std::int64_t opening_balance = 20;
+  struct Count {
+    std::int64_t applied = 0, unknown = 0;
+  };
+
+  static std::string account(std::uint64_t number) { return "account/" + std::to_string(number); }
+
+  void audit(const Values& balances, const std::string& reader) {
+    std::int64_t excess = 0;
+    bool overdrawn = false;
+    for (const auto& [name, balance] : balances) {
+      excess += std::stoll(balance) - opening_balance;
+      overdrawn = overdrawn || std::stoll(balance) < 0;
+    }
+    if (excess != 0 || overdrawn || balances.size() != accounts)
+      client_.report("bank: " + reader + " shows " + Json(balances).dump());
+  }
+
+  Task<bool> audit_by_transaction() {
+    Json body;
+    for (std::uint64_t i = 0; i < accounts; ++i)
+      body["then"].push_back({{"op", "get"}, {"key", account(i)}});
+    const RestResponse response = co_await client_.send(client_.transaction(body));
+    if (!client_.has_status(response, {200})) co_return false;
+    const Json results = Json::parse(response.body).at("results");
+    Values balances;
+    for (std::uint64_t i = 0; i < accounts; ++i)
+      balances[account(i)] = results.at(i).value("value", "-1");
+    audit(balances, "a transaction");
+    co_return true;
+  }
+
+  Task<bool> audit_by_snapshot() {
+    const std::optional<Values> balances = co_await client_.snapshot("account/");
+    if (balances) audit(*balances, "a snapshot list");
+    co_return balances.has_value();
+  }
+
+  Task<bool> transfer(std::string counter) {
+    Random& random = client_.random();
+    const std::string from = account(random.below(accounts));
+    const std::string to = account(random.below(accounts));
+    const auto amount = static_cast<std::int64_t>(1 + random.below(15));
+    Json body;
+    body["compare"][0] = {{"key", from}, {"op", ">="}, {"number", amount}};
+    body["then"][0] = {{"op", "add"}, {"key", from}, {"by", -amount}};
+    body["then"][1] = {{"op", "add"}, {"key", to}, {"by", amount}};
+    body["then"][2] = {{"op", "add"}, {"key", counter}, {"by", 1}};
+    const RestResponse response = co_await client_.send_idempotent(client_.transaction(body));
+    Count& count = transfers_[counter];
+    if (response.outcome == Outcome::unknown) ++count.unknown;
+    if (!client_.has_status(response, {200})) co_return false;
+    if (Json::parse(response.body).at("succeeded").get<bool>()) ++count.applied;
+    co_return true;
+  }
+
+  RestClient& client_;
+  std::map<std::string, Count> transfers_;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> make_bank_workload(RestClient& client) {
+  return std::make_unique<BankWorkload>(client);
+}
+
+}  // namespace ouro::consistency

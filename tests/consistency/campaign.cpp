@@ -1,0 +1,84 @@
+#include "tests/consistency/campaign.hpp"
+
+#include "base/check.hpp"
+#include "tests/consistency/rest_client.hpp"
+
+#include <exception>
+
+namespace ouro::consistency {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& client) {
+  if (name == "register") return make_register_workload(client);
+  if (name == "append") return make_append_workload(client);
+  if (name == "bank") return make_bank_workload(client);
+  if (name == "cycle") return make_cycle_workload(client);
+  if (name == "watch") return make_watch_workload(client);
+  check(name == "locks" || name == "unfenced");
+  return make_lock_workload(client, name == "locks");
+}
+
+}  // namespace
+
+Campaign::Campaign(Transport& transport, CampaignOptions options)
+    : options_(std::move(options)),
+      client_(std::make_unique<RestClient>(transport, options_.bucket, options_.seed)) {
+  for (const std::string& name : options_.workloads)
+    workloads_[name] = make_workload(name, *client_);
+}
+
+Campaign::~Campaign() = default;
+
+const std::vector<std::string>& Campaign::violations() const { return client_->violations(); }
+
+Task<void> Campaign::prepare() {
+  const Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", true}};
+  RestRequest create("PUT", "/v1/buckets/" + options_.bucket, properties.dump());
+  create.timeout = 1min;
+  RestResponse created = co_await client_->send_until_answered(create);
+  // Nodes that have just started may not have heard from each other.
+  for (int attempt = 0; attempt < 20 && created.status == 409; ++attempt) {
+    co_await client_->transport().delay(500ms);
+    created = co_await client_->send_until_answered(create);
+  }
+  if (!client_->has_status(created, {200, 201})) co_return;
+  for (const auto& [name, workload] : workloads_) co_await workload->prepare();
+}
+
+Task<void> Campaign::run(Duration time) {
+  const auto executor = co_await asio::this_coro::executor;
+  const Duration end = client_->transport().elapsed() + time;
+  const auto ended = [this](const std::exception_ptr& escaped) {
+    check(escaped == nullptr);
+    --running_;
+  };
+  for (const auto& [name, workload] : workloads_)
+    for (unsigned client = 0; client < options_.clients; ++client) {
+      ++running_;
+      asio::co_spawn(executor, run_client(name, client, end), ended);
+    }
+  while (running_ > 0) co_await client_->transport().delay(100ms);
+}
+
+Task<void> Campaign::run_client(std::string name, unsigned client, Duration end) {
+  Transport& transport = client_->transport();
+  const auto think_time = static_cast<std::uint64_t>(options_.think_time.count());
+  while (transport.elapsed() < end) {
+    try {
+      ++steps_[name].attempted;
+      const bool acknowledged = co_await workloads_.at(name)->step(client);
+      if (acknowledged) ++steps_[name].acknowledged;
+    } catch (const std::exception& error) {
+      client_->report(name + ": a malformed response: " + error.what());
+    }
+    co_await transport.delay(Duration(client_->random().below(think_time)));
+  }
+}
+
+Task<void> Campaign::verify() {
+  for (const auto& [name, workload] : workloads_) co_await workload->verify();
+}
+
+}  // namespace ouro::consistency

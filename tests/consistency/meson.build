@@ -1,0 +1,13 @@
+# The history checkers, and the workloads that feed them from the simulator and from real processes.
+history_checkers = static_library('history_checkers', 'linearizability.cpp', 'serializability.cpp',
+  include_directories: here, override_options: light_optimization)
+
+campaign = declare_dependency(
+  link_with: static_library('campaign', 'append_workload.cpp', 'bank_workload.cpp', 'campaign.cpp',
+    'cycle_workload.cpp', 'lock_workload.cpp', 'register_workload.cpp', 'rest_client.cpp', 'watch_workload.cpp',
+    link_with: history_checkers, include_directories: here, dependencies: [runtime, json],
+    override_options: ['optimization=0']),
+  dependencies: runtime)
+
+suites += {'consistency': [files('linearizability_test.cpp', 'serializability_test.cpp'),
+  [base, declare_dependency(link_with: history_checkers)]]}

@@ -1,0 +1,44 @@
+// Tokens, the bodies of /v1/auth, and the command that they become. Whatever the log accepts must
+// survive its encoding, or every node would stop at that entry.
+#include "api/access/access_request_json.hpp"
+#include "base/check.hpp"
+#include "cluster/apply/apply.hpp"
+#include "cluster/state/access_rules.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "security/token.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace {
+
+using namespace ouro;
+
+void try_access_command(const cluster::Command& command) {
+  cluster::State state;
+  if (!cluster::apply(state, command)) return;
+  check(cluster::check_access(state.access).has_value());
+  check(cluster::decode_command(cluster::encode_command(command)).has_value());
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view text(reinterpret_cast<const char*>(data), size);
+  if (const auto token = security::parse_token(text))
+    check(token->epoch == 0 ? text == token->stem
+                            : text == security::issued_token(token->stem, token->epoch));
+  if (const auto request = api::parse_token_request(text))
+    check(request->ttl_seconds <= api::token_ttl_max);
+  cluster::ChangeAccess change;
+  if (const auto imported = api::parse_access_import(text)) change = *imported;
+  if (const auto role = api::parse_role(text, "r")) change.roles["r"] = *role;
+  if (const auto user = api::parse_user(text, "u")) change.users["u"] = *user;
+  try_access_command({change, {}});
+  const Result<cluster::Command> command = cluster::decode_command(text);
+  if (command && std::holds_alternative<cluster::ChangeAccess>(command->body))
+    try_access_command(*command);
+  return 0;
+}

@@ -1,0 +1,147 @@
+"""`ouro backup` between real clusters, with a directory as the destination."""
+import base64
+import json
+
+import cluster
+from backup_fixture import BackupTest, contents, fill
+
+
+def encoded(data):
+    return base64.b64encode(data).decode()
+
+
+class OnlineBackupTest(BackupTest):
+    def demo(self, nodes, secure=False):
+        demo = cluster.Cluster(self.root / "demo", nodes, secure=secure)
+        self.addCleanup(demo.stop)
+        return demo.start()
+
+    def write_awkward_keys(self, node):
+        self.assertEqual(node.ask("PUT", "/v1/buckets/odd", '{"ttl":5000,"w":3,"placement":"/"}').status, 201)
+        nothing_seen = node.get("twins", "odd").headers["ouro-context"]
+        odd_meta = encoded(b"\x01a\x01\xff\x01a\x00")
+        ops = [{"key": "twins", "value": "older", "context": nothing_seen, "ttl": 3_000_000_000},
+               {"key": "twins", "value": "", "context": nothing_seen, "meta": {"by": "Ana"}},
+               {"key_base64": encoded(b"\xff\x00/.."), "value_base64": encoded(bytes(range(256))), "ttl": 0},
+               {"key": "raw", "value": "v", "content_type_base64": encoded(b"a/\xff"), "meta_base64": odd_meta},
+               {"key": "large", "value": "x" * 3_000_000}]
+        body = json.dumps({"ops": [{"op": "put", "bucket": "odd", **op} for op in ops]})
+        self.assertTrue(all(each["status"] < 300 for each in node.ask("POST", "/v1/batch", body).json()["results"]))
+        stored = contents(node, "odd")
+        self.assertEqual(stored[encoded(b"raw")][0]["meta_base64"], odd_meta)
+        self.assertEqual(len(stored[encoded(b"twins")]), 2)
+        # The restore must not be stopped by limits that were lowered afterwards.
+        lowered = '{"ttl":5000,"w":3,"placement":"/","siblings_max":1,"value_max":10}'
+        self.assertEqual(node.ask("PUT", "/v1/buckets/odd", lowered).status, 200)
+
+    def test_a_backup_with_a_node_down_restores_into_a_smaller_cluster(self):
+        demo, destination = self.demo(3), self.root / "backups"
+        source, flags = demo.nodes[0], demo.cli_flags()
+        self.write_awkward_keys(source)
+        fill(source, "many", 1500)
+        source.ask("PUT", "/v1/buckets/empty", '{"conflict":"lww"}')
+        first = self.backup("create", destination, *flags)
+        self.assertEqual((first["keys"], first["buckets"], first["missed_nodes"]), (1504, 3, []))
+
+        demo.kill("n3")
+        source.put("key0", "written while n3 was down", bucket="many")
+        source.delete("key1", "many")
+        done = self.run_backup(0, "create", destination, *flags, "--json")
+        self.assertRegex(done.stderr.decode(), "warning: n3 .* hints")
+        self.assertLessEqual(json.loads(done.stdout)["chunks_written"], 2)
+
+        target, to_target = self.single_node("target")
+        self.assertEqual(self.backup("restore", destination, *to_target)["keys"], 1503)
+        for bucket in ("odd", "many"):
+            self.assertEqual(contents(target, bucket), contents(source, bucket))
+        odd = target.ask("GET", "/v1/buckets/odd").json()
+        self.assertEqual((odd["ttl"], odd["placement"], odd["siblings_max"], odd["w"]), (5000, "/", 1, 1))
+        self.assertEqual(target.ask("GET", "/v1/buckets/empty").json()["conflict"], "lww")
+
+        self.backup("restore", destination, *flags, "--bucket", "many", "--as", "before", "--backup", "1")
+        self.assertEqual(source.get("key1", "before").body, b"value 1")
+
+    def test_damage_is_named_and_never_replaces_data(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        fill(node, "b", 10)
+        self.backup("create", destination, *flags)
+        node.put("extra", "v", bucket="b")
+        self.assertIn("--yes", self.failure(4, "restore", destination, *flags))
+
+        chunk, = destination.glob("chunks/*/*")
+        intact = chunk.read_bytes()
+        chunk.write_bytes(intact[:-1])
+        self.assertIn(f"{chunk.name} is damaged", self.failure(1, "verify", destination))
+        chunk.unlink()
+        self.assertIn(f"{chunk.name} is missing", self.failure(1, "restore", destination, *flags, "--yes"))
+        self.assertFalse(self.backup("list", destination)["backups"][0]["complete"])
+        self.assertEqual(node.get("extra", "b").status, 200)
+
+        chunk.write_bytes(intact)
+        self.backup("create", destination, *flags)
+        self.backup("restore", destination, *flags, "--yes", "--backup", "1")
+        self.assertEqual(len(contents(node, "b")), 10)
+        pruned = self.backup("prune", destination, "--keep", "1")
+        self.assertEqual((len(pruned["deleted"]), pruned["chunks_deleted"], chunk.exists()), (1, 1, False))
+        self.assertTrue(self.backup("verify", destination)["backups"][0]["ok"])
+        self.failure(3, "restore", self.root / "mistyped", *flags)
+        self.assertFalse((self.root / "mistyped").exists())
+
+    def test_a_secure_cluster_needs_the_backup_verb_and_a_key(self):
+        demo, destination, key = self.demo(1, secure=True), self.root / "backups", self.root / "backup.key"
+        admin = demo.nodes[0]
+        admin.put("planted-key", "planted-value", bucket="planted-bucket")
+        admin.ask("PUT", "/v1/auth/roles/archivist", '{"grants":[{"verbs":["backup"]}]}')
+        tokens = {}
+        for role in ("archivist", "operator"):
+            admin.ask("PUT", f"/v1/auth/users/{role}-user", json.dumps({"roles": [role]}))
+            tokens[role] = admin.ask("POST", "/v1/auth/tokens", json.dumps({"user": f"{role}-user"})).json()["token"]
+        flags = demo.cli_flags()[:4]
+        self.assertEqual(cluster.run_ouro("encryption", "keygen", key).returncode, 0)
+        self.failure(7, "create", destination, *flags, "--key-file", key, OURO_TOKEN=tokens["operator"])
+        self.environment = {"OURO_TOKEN": tokens["archivist"]}
+        self.assertIn("--allow-unencrypted", self.failure(2, "create", destination, *flags))
+        self.backup("create", destination, *flags, "--key-file", key)
+        for path in destination.rglob("*"):
+            self.assertFalse(path.is_file() and b"planted" in path.read_bytes(), path)
+        self.assertIn("--key-file", self.failure(2, "verify", destination))
+        self.failure(7, "restore", destination, *flags, "--key-file", key, "--users", "--yes")
+        self.backup("restore", destination, *flags, "--key-file", key, "--yes")
+
+        self.environment = {}
+        target, to_target = self.single_node("target")
+        self.backup("restore", destination, *to_target, "--key-file", key, "--users")
+        self.assertEqual(target.get("planted-key", "planted-bucket").body, b"planted-value")
+        self.assertEqual(target.ask("GET", "/v1/auth/users/archivist-user").json()["roles"], ["archivist"])
+        self.assertEqual(target.ask("GET", "/v1/auth/tokens").json()["tokens"], [])
+
+        bench = cluster.run_ouro("bench", *demo.cli_flags(), "--keys", 20, "--seconds", 1, "--connections", 2,
+                                 "--rate", 50, "--json")
+        self.assertEqual(bench.returncode, 0, bench.stderr)
+        self.assertGreater(json.loads(bench.stdout)["all"]["count"], 0)
+
+    def test_the_routes_reject_bad_requests_and_repeated_records_add_no_siblings(self):
+        node, _ = self.single_node("n1")
+        record = b"\x01k\x02\x03a/b\x00\x00\x03new\x03a/b\x00\x00\x03old"
+        for query in ("", "?repeated=1"):
+            self.assertEqual(node.ask("POST", f"/v1/backup/records/b{query}", record).json()["restored"], 1)
+        self.assertEqual([value["value"] for value in contents(node, "b")[encoded(b"k")]], ["new", "old"])
+        self.assertEqual(node.ask("POST", "/v1/backup/records/b", b"\x01x\x01\x00\x00\x01\x00").json()["expired"], 1)
+        self.assertTrue(node.ask("GET", "/v1/backup/records/b").body.endswith(record))
+        self.assertEqual(node.ask("GET", "/v1/backup").json()["nodes"], 1)
+        self.assertEqual(node.ask("GET", "/v1/backup/buckets").json()["buckets"], ["b"])
+        for body in (record[:-1], record + record):
+            self.assertEqual(node.ask("POST", "/v1/backup/records/b", body).status, 400)
+        for query in ("cursor=AAAA", "first=x", "first=2&last=1", "limit=0"):
+            self.assertEqual(node.ask("GET", f"/v1/backup/records/b?{query}").status, 400, query)
+        before = node.ask("GET", "/v1/backup/buckets/b?empty=1").json()
+        self.assertFalse(before["empty"])
+        self.assertEqual(node.ask("DELETE", "/v1/backup/buckets/b").status, 204)
+        self.assertEqual(node.ask("PUT", "/v1/backup/buckets/b", "{}").status, 201)
+        outdated = f"/v1/backup/records/b?generation={before['generation']}"
+        for method, body in (("GET", None), ("POST", record)):
+            self.assertEqual(node.ask(method, outdated, body).status, 410)
+
+
+if __name__ == "__main__":
+    cluster.main()

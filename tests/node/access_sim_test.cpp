@@ -1,0 +1,351 @@
+// Access control in a simulated cluster, through the nodes' HTTP handlers.
+#include "kv/model/context.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/scan/list_cursor.hpp"
+#include "security/token.hpp"
+#include "sim/run.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/support/catch.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::node::access_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+using nlohmann::json;
+
+constexpr NodeId n1{1}, n2{2}, n3{3};
+
+struct Sent {
+  HttpMethod method = HttpMethod::get;
+  std::string target, token, body{}, context{};
+};
+
+/// Status 0: the node did not respond.
+struct Received {
+  unsigned status = 0;
+  std::string body;
+
+  json document() const { return json::parse(body); }
+  bool undecided() const { return status == 0 || body.find("auth_unavailable") != body.npos; }
+  bool served() const { return !undecided() && status != 401 && status != 403; }
+};
+
+Task<Received> exchange(HttpHandler& handler, Clock& clock, Sent sent) {
+  const std::string authorization = "Bearer " + sent.token;
+  HttpRequest request;
+  request.head.method = sent.method;
+  request.head.target = sent.target;
+  request.head.fields.emplace_back("Authorization", authorization);
+  if (!sent.context.empty()) request.head.fields.emplace_back("Ouro-Context", sent.context);
+  request.head.content_length = sent.body.size();
+  request.body = SharedBytes(std::move(sent.body));
+  request.received = clock.now();
+  HttpHandler::Admission admission = handler.admit(request.head);
+  request.head.route = admission.route;
+  HttpResponse response = std::move(admission.refusal);
+  if (response.status == 0) response = co_await handler.answer(request);
+  Received received{response.status, std::string(response.body.view())};
+  co_return received;
+}
+
+std::string admin_token() {
+  SeededRandom random(99);
+  return security::generate_token(random);
+}
+
+SimClusterOptions secure_options(unsigned nodes, Duration staleness) {
+  SimClusterOptions options;
+  options.nodes = nodes;
+  options.configure = [staleness](NodeId, NodeConfig& config) {
+    config.access = {security::AuthMode::required, admin_token(), staleness};
+  };
+  return options;
+}
+
+struct SecureCluster {
+  explicit SecureCluster(std::uint64_t seed = 1, unsigned nodes = 3, Duration staleness = {})
+      : world(seed, secure_options(nodes, staleness)) {
+    await_all();
+  }
+
+  void await_all() {
+    REQUIRE(world.wait(60s, [&] { return world.serving().size() == world.nodes().size(); }));
+    world.scheduler().run_for(3s);
+  }
+  Received send(NodeId at, Sent sent) {
+    if (!world.running(at) || !world.ready(at)) return {};
+    sim::Machine& machine = world.machine(at);
+    const unsigned boots = machine.boots();
+    const auto result = sim::start(
+        world.scheduler(), machine.world().life(),
+        exchange(world.node(at).http(0), machine.world().loop(0).clock(), std::move(sent)));
+    world.scheduler().run_until(
+        [&] { return result->has_value() || !machine.running() || machine.boots() != boots; }, 60s);
+    return result->value_or(Received());
+  }
+  Received as_admin(NodeId at, HttpMethod method, std::string target, std::string body = {}) {
+    return send(at, {method, std::move(target), admin_token(), std::move(body)});
+  }
+  Received set_role(NodeId at, const std::string& name, const std::set<std::string>& prefixes) {
+    json grants = json::array();
+    for (const std::string& prefix : prefixes)
+      grants.push_back({{"bucket", "b"}, {"prefix", prefix}, {"verbs", {"read", "write", "list"}}});
+    return as_admin(at, HttpMethod::put, "/v1/auth/roles/" + name, json{{"grants", grants}}.dump());
+  }
+  Received issue(NodeId at, const std::string& user) {
+    return as_admin(at, HttpMethod::post, "/v1/auth/tokens", json{{"user", user}}.dump());
+  }
+  Received revoke(NodeId at, const std::string& token) {
+    return as_admin(at, HttpMethod::del, "/v1/auth/tokens/" + token.substr(5, 16));
+  }
+  /// Creates a user with a role of its own, and returns a token.
+  std::string add_user(const std::string& name, const std::set<std::string>& prefixes) {
+    REQUIRE(set_role(n1, name, prefixes).status == 201);
+    const std::string roles = json{{"roles", json::array({name})}}.dump();
+    REQUIRE(as_admin(n1, HttpMethod::put, "/v1/auth/users/" + name, roles).status == 201);
+    return issue(n1, name).document().at("token").get<std::string>();
+  }
+  Received get(NodeId at, const std::string& token, const std::string& key) {
+    return send(at, {HttpMethod::get, "/v1/kv/b/" + key + "?r=1&timeout=200", token});
+  }
+
+  SimCluster world;
+};
+
+bool is_pending(const Received& change, NodeId node) {
+  const json pending = change.document().at("pending");
+  return std::ranges::count(pending, json("n" + std::to_string(to_integer(node)))) > 0;
+}
+
+TEST_CASE("a node that is cut off is named, keeps its last grants and then catches up") {
+  SecureCluster c;
+  const std::string token = c.add_user("u", {"a"});
+  c.world.network().isolate(n3);
+  c.world.scheduler().run_for(5s);
+  CHECK(c.revoke(n1, token).document().at("pending").dump() == R"(["n3"])");
+  const auto newer = c.issue(n1, "u").document().at("token").get<std::string>();
+  CHECK(c.get(n2, token, "a").status == 401);
+  CHECK(c.get(n3, token, "a").served());
+  CHECK(c.get(n3, newer, "a").undecided());
+  c.world.network().heal();
+  CHECK(c.world.wait(10s, [&] { return c.world.state(n3)->epoch == c.world.state(n1)->epoch; }));
+  CHECK(c.get(n3, token, "a").status == 401);
+  CHECK(c.get(n3, newer, "a").served());
+}
+
+TEST_CASE("a node that joins without a vote gets tokens and revocations at once") {
+  SecureCluster c;
+  const std::string token = c.add_user("u", {"a"});
+  const NodeId joined = c.world.add();
+  c.await_all();
+  CHECK(c.get(joined, token, "a").served());
+  c.world.scheduler().run_for(30s);
+  CHECK(c.revoke(n1, token).document().at("pending").empty());
+  CHECK(c.get(joined, token, "a").status == 401);
+}
+
+TEST_CASE("a staleness bound stops a node that is cut off, except for its metrics") {
+  SecureCluster c(1, 3, 2s);
+  const std::string token = c.add_user("u", {"a"});
+  c.world.scheduler().run_for(10s);
+  CHECK(c.get(n3, token, "a").served());
+  c.world.network().isolate(n3);
+  c.world.scheduler().run_for(2100ms);
+  CHECK(c.get(n3, token, "a").status == 503);
+  CHECK(c.get(n3, token, "a").undecided());
+  CHECK(c.as_admin(n3, HttpMethod::get, "/readyz").status == 503);
+  const std::string metrics = c.as_admin(n3, HttpMethod::get, "/metrics").body;
+  CHECK(metrics.find("\nouro_auth_grants_current 0") != metrics.npos);
+  c.world.network().heal();
+  c.world.scheduler().run_for(10s);
+  CHECK(c.get(n3, token, "a").served());
+}
+
+TEST_CASE("a revocation survives a power loss on a node that restarts alone") {
+  SecureCluster c;
+  const std::string revoked = c.add_user("u", {"a"}), kept = c.add_user("v", {"a"});
+  CHECK(c.revoke(n1, revoked).document().at("pending").empty());
+  for (const NodeId node : {n1, n2, n3}) c.world.power_loss(node, sim::CrashPolicy());
+  c.world.start(n3);
+  REQUIRE(c.world.wait(60s, [&] { return c.world.ready(n3); }));
+  CHECK(c.get(n3, revoked, "a").status == 401);
+  CHECK(c.get(n3, kept, "a").served());
+}
+
+TEST_CASE("a forged cursor or context reaches no key outside the grant") {
+  SecureCluster c;
+  const std::string token = c.add_user("u", {"m"});
+  for (const std::string key : {"a-secret", "m1", "m2", "z-secret"})
+    REQUIRE(c.as_admin(n1, HttpMethod::put, "/v1/kv/b/" + key + "?w=3", "v").status == 201);
+  const std::shared_ptr<const cluster::View> view = c.world.node(n1).metadata().view();
+  for (const bool reverse : {false, true}) {
+    kv::List list;
+    list.bucket = "b";
+    list.start = "m";
+    list.end = "n";
+    list.reverse = reverse;
+    const std::string cursor =
+        kv::encode_cursor({true, view->bucket("b").generation, reverse ? "zz" : "a"}, list);
+    const std::string query = (reverse ? "reverse=1&cursor=" : "cursor=") + cursor;
+    const Received page = c.send(n2, {HttpMethod::get, "/v1/kv/b?start=m&end=n&" + query, token});
+    CHECK(page.document().at("items").size() == 2);
+    CHECK(page.body.find("secret") == page.body.npos);
+  }
+  // Claims the first thousand writes of every node, past and future, in the arc of the key.
+  kv::DotSet everything;
+  for (const NodeId node : c.world.nodes())
+    everything.add(kv::Interval{{node, c.world.node(node).identity().boot}, 1, 1000});
+  const auto own = kv::place(view, {"b", "m1"});
+  const std::string context = kv::encode_context(own.key_hash, everything);
+  CHECK(c.send(n1, {HttpMethod::put, "/v1/kv/b/m1?w=3", token, "w", context}).status < 300);
+  std::string victim = "v";
+  while (kv::place(view, {"b", victim}).arc != own.arc) victim += 'v';
+  REQUIRE(c.as_admin(n1, HttpMethod::put, "/v1/kv/b/" + victim + "?w=3", "kept").status == 201);
+  c.world.scheduler().run_for(30s);
+  for (const NodeId node : c.world.nodes())
+    CHECK(c.get(node, admin_token(), victim).body == "kept");
+}
+
+/// Changes grants and tokens at random, and compares each decision with what was acknowledged.
+class AccessWorkload {
+ public:
+  AccessWorkload(SecureCluster& secure, std::uint64_t seed, Duration staleness)
+      : c_(secure), random_(seed), staleness_(staleness) {
+    for (const std::string user : {"u", "v"}) {
+      tokens_.push_back({c_.add_user(user, {}), user});
+      for (const NodeId node : c_.world.nodes()) possible_[user][node].emplace();
+    }
+  }
+
+  void step() {
+    const NodeId at = c_.world.nodes()[random_.below(c_.world.nodes().size())];
+    const std::size_t newest = std::min<std::size_t>(tokens_.size(), 4);
+    Token& token = tokens_[tokens_.size() - 1 - random_.below(newest)];
+    const std::string user = token.user;
+    const std::uint64_t choice = random_.below(12);
+    if (choice == 0) issue(at, user);
+    if (choice == 1) revoke(at, token);
+    if (choice == 2) change_role(at, user);
+    if (choice > 2) probe(at, token, prefix());
+    c_.world.scheduler().run_for(std::chrono::milliseconds(random_.below(150)));
+  }
+
+  /// Without faults every node decides, and all agree: also one that has just joined.
+  void verify() {
+    for (const Token& token : tokens_)
+      for (const std::string key : {"a", "b", "c"}) {
+        const Received first = c_.get(n1, token.text, key);
+        for (const NodeId node : c_.world.nodes()) {
+          const Received other = c_.get(node, token.text, key);
+          REQUIRE_FALSE(other.undecided());
+          REQUIRE(other.status == first.status);
+          if (token.revoked_at) REQUIRE(other.status == 401);
+        }
+      }
+  }
+
+  std::map<unsigned, unsigned> decisions;  // 200 for all that were served
+
+ private:
+  using Prefixes = std::set<std::string>;
+  struct Token {
+    std::string text, user;
+    bool doubtful = false;  // a revocation was sent
+    std::optional<Instant> revoked_at{};
+    std::set<NodeId> revoked_on{};
+  };
+
+  std::string prefix() { return {static_cast<char>('a' + random_.below(3))}; }
+
+  void issue(NodeId at, const std::string& user) {
+    const Received issued = c_.issue(at, user);
+    if (issued.status != 201) return;
+    tokens_.push_back({issued.document().at("token").get<std::string>(), user});
+    for (const NodeId node : c_.world.nodes()) probe(node, tokens_.back(), prefix());
+  }
+
+  void revoke(NodeId at, Token& token) {
+    token.doubtful = true;
+    const Received revoked = c_.revoke(at, token.text);
+    if (revoked.status != 200) return;
+    token.revoked_at = c_.world.clock().now();
+    for (const NodeId node : c_.world.nodes())
+      if (!is_pending(revoked, node)) token.revoked_on.insert(node);
+  }
+
+  void change_role(NodeId at, const std::string& user) {
+    const Prefixes prefixes{prefix(), prefix()};
+    const Received changed = c_.set_role(at, user, prefixes);
+    // Without a response the change may still be committed, even after a later one.
+    if (changed.status != 200) in_doubt_[user].insert(prefixes);
+    for (auto& [node, versions] : possible_[user]) {
+      if (changed.status == 200 && !is_pending(changed, node)) versions = in_doubt_[user];
+      versions.insert(prefixes);
+    }
+  }
+
+  void probe(NodeId at, const Token& token, const std::string& key) {
+    const Instant began = c_.world.clock().now();
+    const Received got = c_.get(at, token.text, key);
+    if (got.undecided()) return;
+    CAPTURE(to_integer(at), token.text, key, got.status);
+    ++decisions[got.served() ? 200 : got.status];
+    const bool beyond_bound =
+        token.revoked_at && staleness_ != Duration() && began > *token.revoked_at + staleness_;
+    if (token.revoked_on.contains(at) || beyond_bound) REQUIRE(got.status == 401);
+    if (got.status == 401) {
+      REQUIRE(token.doubtful);
+      return;
+    }
+    REQUIRE(std::ranges::any_of(possible_[token.user][at], [&](const Prefixes& prefixes) {
+      return prefixes.contains(key) == got.served();
+    }));
+  }
+
+  SecureCluster& c_;
+  SeededRandom random_;
+  Duration staleness_;
+  std::vector<Token> tokens_;
+  std::map<std::string, std::map<NodeId, std::set<Prefixes>>> possible_;  // by user and node
+  std::map<std::string, std::set<Prefixes>> in_doubt_;
+};
+
+std::uint64_t setting(const char* name, std::uint64_t otherwise) {
+  const char* const text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+TEST_CASE("grants and revocations hold while nodes crash and networks part", "[access]") {
+  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
+  std::map<unsigned, unsigned> decisions;
+  for (std::uint64_t seed = first; seed < first + setting("OURO_ACCESS_COUNT", 20); ++seed) {
+    CAPTURE(seed);
+    const Duration staleness = seed % 2 == 0 ? Duration(2s) : Duration();
+    SecureCluster c(seed, seed % 3 == 0 ? 5 : 3, staleness);
+    AccessWorkload workload(c, seed, staleness);
+    sim::NemesisOptions trouble;
+    trouble.max_down = 1 + seed % 3;
+    sim::Nemesis nemesis(c.world.scheduler(), c.world.network(), c.world, c.world.nodes(), seed,
+                         trouble);
+    for (int step = 0; step < 250; ++step) workload.step();
+    nemesis.heal();
+    c.world.scheduler().run_for(15s);
+    c.world.add();
+    c.await_all();
+    workload.verify();
+    for (const auto& [status, count] : workload.decisions) decisions[status] += count;
+  }
+  for (const unsigned status : {200, 401, 403}) CHECK(decisions[status] > 0);
+}
+
+}  // namespace
+}  // namespace ouro::node::access_sim_test

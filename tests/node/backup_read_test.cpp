@@ -1,0 +1,168 @@
+// A backup's range reads on a simulated cluster: every acknowledged write is in them.
+#include "base/random.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/placed.hpp"
+#include "sim/run.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/support/catch.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+namespace ouro::node::backup_read_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The values of each key, newest first.
+using Contents = std::map<std::string, std::vector<std::string>>;
+
+SimClusterOptions without_anti_entropy() {
+  SimClusterOptions options;
+  options.nodes = 5;
+  options.repair.interval = 24h;
+  return options;
+}
+
+struct Fixture {
+  explicit Fixture(std::uint64_t seed = 1) : cluster(seed, without_anti_entropy()) {
+    REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 5; }));
+    wait(3s);
+  }
+
+  template <class T>
+  T run(Task<std::optional<T>> task) {
+    const auto outcome = sim::run(cluster.scheduler(), sim::outside, std::move(task), 60s);
+    REQUIRE((outcome && *outcome));
+    return **outcome;
+  }
+  void wait(Duration time) { cluster.scheduler().run_for(time); }
+  NodeId any() { return cluster.serving().front(); }
+  kv::Placed place(const std::string& key) {
+    return kv::place(cluster.node(any()).metadata().view(), {"b", key});
+  }
+  std::vector<NodeId> owners(const std::string& key) {
+    const kv::Placed placed = place(key);
+    return {placed.replicas.writes.begin(), placed.replicas.writes.end()};
+  }
+  bool put(const std::string& key, const std::string& value,
+           std::optional<std::string> context = {}) {
+    return run(cluster.put(any(), {"b", key}, value, std::move(context), 5s)).has_value();
+  }
+  void stop(const std::vector<NodeId>& nodes) {
+    for (const NodeId node : nodes) cluster.kill(node);
+    wait(5s);
+  }
+  void pause_hints(bool paused) { static_cast<void>(run(cluster.pause_hints(any(), {}, paused))); }
+  /// Starts nodes that get no hints until pause_hints(false).
+  void start_without_hints(const std::vector<NodeId>& nodes) {
+    pause_hints(true);
+    for (const NodeId node : nodes) cluster.start(node);
+    wait(15s);
+  }
+
+  kv::Outcome<Contents> read_all(
+      std::size_t limit, const std::function<void()>& between_pages = [] {}) {
+    kv::RangeRead request{"b", place("k").bucket->generation};
+    request.limit = limit;
+    Contents contents;
+    do {
+      const kv::Outcome<RecordPage> page = run(cluster.read_range(any(), request, 30s));
+      if (!page) return page.error();
+      missed.insert(page->missed.begin(), page->missed.end());
+      for (RecordIterator each(page->records); each.next();) {
+        const auto [entry, fresh] = contents.try_emplace(std::string(each.record().key));
+        REQUIRE(fresh);
+        for (const RecordValue& value : each.record().values)
+          entry->second.emplace_back(value.bytes);
+      }
+      request.cursor = page->cursor;
+      between_pages();
+    } while (!request.cursor.empty());
+    return contents;
+  }
+
+  SimCluster cluster;
+  std::set<std::string> missed;
+};
+
+TEST_CASE("a range read includes a write and a bucket that exist only as hints") {
+  Fixture f;
+  const std::vector<NodeId> owners = f.owners("k");
+  f.stop(owners);
+  REQUIRE(f.put("k", "hinted"));
+  f.start_without_hints(owners);
+  kv::List of_replicas;
+  of_replicas.bucket = "b";
+  of_replicas.r = 3;
+  REQUIRE(f.run(f.cluster.list(f.any(), of_replicas, 10s))->items.empty());
+
+  const auto contents = f.read_all(100);
+  REQUIRE(contents.has_value());
+  CHECK(*contents == Contents{{"k", {"hinted"}}});
+  CHECK(f.missed.empty());
+  const auto names = f.run(f.cluster.backup_buckets(f.any(), 30s));
+  REQUIRE(names.has_value());
+  CHECK(names->names == std::vector<std::string>{"b"});
+}
+
+TEST_CASE("a range read applies a hinted delete, and names the node that is down") {
+  Fixture f;
+  REQUIRE(f.put("k", "old"));
+  const std::vector<NodeId> owners = f.owners("k");
+  f.stop({owners[1], owners[2]});
+  REQUIRE(f.run(f.cluster.remove(owners[0], {"b", "k"}, std::nullopt, 5s)).has_value());
+  f.stop({owners[0]});
+  f.start_without_hints({owners[1], owners[2]});
+
+  const auto contents = f.read_all(100);
+  REQUIRE(contents.has_value());
+  CHECK(contents->empty());
+  CHECK(f.missed == std::set{"n" + std::to_string(to_integer(owners[0]))});
+}
+
+TEST_CASE("a range read returns all siblings, and fails without a read quorum") {
+  Fixture f;
+  const std::string nothing_seen = kv::encode_context(f.place("k").key_hash, kv::DotSet());
+  REQUIRE(f.put("k", "first", nothing_seen));
+  REQUIRE(f.put("k", "", nothing_seen));
+  const auto contents = f.read_all(1);
+  REQUIRE(contents.has_value());
+  CHECK(*contents == Contents{{"k", {"", "first"}}});
+
+  const std::vector<NodeId> owners = f.owners("k");
+  f.stop({owners[0], owners[1]});
+  const auto failed = f.read_all(100);
+  REQUIRE(!failed);
+  CHECK(failed.error().code == kv::FailureCode::quorum_not_met);
+}
+
+TEST_CASE("no acknowledged write is missed while hints are delivered during a range read") {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    CAPTURE(seed);
+    Fixture f(seed);
+    SeededRandom random(seed);
+    const std::vector<NodeId> away = f.owners("k" + std::to_string(seed));
+    f.stop(away);
+    Contents written;
+    for (int i = 0; i < 60; ++i) {
+      const std::string key = "k" + std::to_string(i), value = "v" + std::to_string(random.next());
+      REQUIRE(f.put(key, value));
+      written[key] = {value};
+    }
+    f.start_without_hints(away);
+    std::uint64_t pages = random.below(4);
+    const auto contents = f.read_all(1 + random.below(8), [&] {
+      if (pages-- == 0) f.pause_hints(false);
+      f.wait(std::chrono::milliseconds(random.below(100)));
+    });
+    REQUIRE(contents.has_value());
+    CHECK(*contents == written);
+  }
+}
+
+}  // namespace
+}  // namespace ouro::node::backup_read_test

@@ -1,0 +1,150 @@
+// The workloads of tests/consistency on a strong bucket, while nodes crash and pause, disks lose
+// power, networks partition, clocks jump and the topology changes.
+//
+// OURO_SIM_SEED=N runs that seed alone; OURO_STRONG_COUNT=M runs M seeds of each case from there.
+#include "sim/clock_faults.hpp"
+#include "tests/consistency/campaign.hpp"
+#include "tests/node/operator.hpp"
+#include "tests/node/sim_transport.hpp"
+#include "tests/support/catch.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+namespace ouro::node::consistency_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+using consistency::Campaign;
+using consistency::CampaignOptions;
+using consistency::StepCount;
+
+enum class Topology : bool { fixed, changing };
+
+struct Findings {
+  std::vector<std::string> violations;
+  std::vector<std::string> faults;
+  std::map<std::string, StepCount> steps;
+};
+
+std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
+  const char* const text = std::getenv(variable);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+bool is_settled(SimCluster& cluster, const Operator& person) {
+  const auto is_changing = [&cluster](NodeId at) { return cluster.state(at)->change.has_value(); };
+  const std::vector<NodeId> serving = cluster.serving();
+  return !person.running() && !serving.empty() && std::ranges::none_of(serving, is_changing);
+}
+
+Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
+  constexpr Duration fault_time = 20s;
+  const bool changing = topology == Topology::changing;
+  SeededRandom shape(seed);
+  SimClusterOptions options;
+  options.nodes = static_cast<unsigned>(changing ? 3 + shape.below(2) : 1 + shape.below(5));
+  options.loops = 1 + shape.below(3);
+  work.shards = 1U << shape.below(4);
+  work.seed = shape.next();
+  SimCluster cluster(seed, options);
+  SimTransport transport(cluster);
+  Campaign campaign(transport, work);
+  transport.complete(campaign.prepare());
+  for (std::uint64_t joiners = changing ? 1 + shape.below(2) : 0; joiners > 0; --joiners)
+    cluster.add();
+
+  std::vector<sim::WallClock*> clocks;
+  for (const NodeId node : cluster.nodes()) clocks.push_back(&cluster.machine(node).wall());
+  sim::ClockFaults clock_faults(cluster.scheduler(), clocks, shape.next());
+  sim::NemesisOptions trouble;
+  trouble.max_down = changing ? 1 : 1 + shape.below(options.nodes);
+  trouble.trouble_most = 5s;
+  sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
+                       shape.next(), trouble);
+  Operator person(cluster, shape.next());
+  if (changing) person.start(fault_time, nemesis);
+  transport.complete(campaign.run(fault_time));
+  nemesis.heal();
+  clock_faults.heal();
+  const bool settled = cluster.wait(200s, [&] { return is_settled(cluster, person); });
+  transport.complete(campaign.verify());
+
+  Findings findings{campaign.violations(), nemesis.log(), campaign.steps()};
+  if (!settled) findings.violations.emplace_back("a topology change did not end");
+  findings.faults.push_back(std::to_string(options.nodes) + " founders, " +
+                            std::to_string(options.loops) + " loops, " +
+                            std::to_string(work.shards) + " shards");
+  return findings;
+}
+
+void run_seeds(const CampaignOptions& work, Topology topology) {
+  const bool replay = std::getenv("OURO_SIM_SEED") != nullptr;
+  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
+  const std::uint64_t count = setting("OURO_STRONG_COUNT", replay ? 1 : 25);
+  std::map<std::string, StepCount> steps;
+  std::size_t failed = 0;
+  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
+    const Findings findings = simulate(seed, work, topology);
+    for (const auto& [name, of_seed] : findings.steps) {
+      steps[name].attempted += of_seed.attempted;
+      steps[name].acknowledged += of_seed.acknowledged;
+    }
+    std::string report;
+    if (count == 1)
+      for (const std::string& line : findings.faults) report.append(line).append("\n");
+    for (const std::string& line : findings.violations) report.append(line).append("\n");
+    INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
+    CHECK(findings.violations.empty());
+    if (!findings.violations.empty()) ++failed;
+  }
+  if (count == 1) return;
+  // A cluster that rejects everything has no anomalies either.
+  for (const auto& entry : steps) {
+    CAPTURE(entry.first, entry.second.attempted);
+    CHECK(entry.second.acknowledged * 10 > entry.second.attempted);
+  }
+}
+
+void run_alone(const char* workload) {
+  CampaignOptions work;
+  work.workloads = {workload};
+  work.clients = 5;
+  run_seeds(work, Topology::fixed);
+}
+
+TEST_CASE("strong registers are linearizable under faults", "[strong-sim][S-51]") {
+  run_alone("register");
+}
+
+TEST_CASE("list-append transactions are strictly serializable under faults", "[strong-sim][S-52]") {
+  run_alone("append");
+}
+
+TEST_CASE("every read of a bank shows its total under faults", "[strong-sim][S-53]") {
+  run_alone("bank");
+}
+
+TEST_CASE("a ring of keys stays one ring under faults", "[strong-sim][S-54]") {
+  run_alone("cycle");
+}
+
+TEST_CASE("fenced lock holders lose no update under faults", "[strong-sim][S-62]") {
+  run_alone("locks");
+}
+
+TEST_CASE("watchers of a strong bucket see each change once under faults", "[strong-sim][S-65]") {
+  run_alone("watch");
+}
+
+TEST_CASE("strong buckets keep every guarantee through topology changes",
+          "[strong-sim][strong-mixed]") {
+  CampaignOptions work;
+  work.clients = 2;
+  run_seeds(work, Topology::changing);
+}
+
+}  // namespace
+}  // namespace ouro::node::consistency_sim_test

@@ -1,0 +1,75 @@
+#include "tests/node/sim_transport.hpp"
+
+#include "base/check.hpp"
+#include "sim/run.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+using consistency::RestRequest;
+using consistency::RestResponse;
+
+HttpMethod http_method_named(const std::string& name) {
+  if (name == "GET") return HttpMethod::get;
+  if (name == "PUT") return HttpMethod::put;
+  return name == "POST" ? HttpMethod::post : HttpMethod::del;
+}
+
+/// Does what a connection does, on the node's loop; it is destroyed if the node dies.
+Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent,
+                      std::shared_ptr<Inbox<RestResponse>> inbox) {
+  HttpRequest request;
+  request.head.method = http_method_named(sent.method);
+  request.head.method_name = sent.method;
+  request.head.target = sent.target;
+  request.head.fields.assign(sent.fields.begin(), sent.fields.end());
+  request.head.content_length = sent.body.size();
+  request.head.has_content_length = !sent.body.empty();
+  request.body = SharedBytes(std::move(sent.body));
+  request.received = clock.now();
+  HttpHandler::Admission admission = handler.admit(request.head);
+  request.head.route = admission.route;
+  HttpResponse response = std::move(admission.refusal);
+  if (response.status == 0) response = co_await handler.answer(request);
+  RestResponse received;
+  received.status = response.status;
+  received.body = response.body.view();
+  for (const auto& [name, value] : response.fields)
+    if (name == "ETag") received.etag = value.substr(1, value.size() - 2);
+  inbox->send(std::move(received));
+}
+
+}  // namespace
+
+Task<RestResponse> SimTransport::send(std::uint64_t node, RestRequest request) {
+  const NodeId at = cluster_.nodes()[node % cluster_.nodes().size()];
+  std::optional<RestResponse> response;
+  const bool serves = cluster_.running(at) && cluster_.ready(at) && !cluster_.failure(at);
+  if (serves) {
+    const Instant deadline = cluster_.clock().now() + request.timeout;
+    const std::size_t index = sent_++ % cluster_.machine(at).options().loops;
+    auto& loop = cluster_.machine(at).world().loop(index);
+    const auto inbox = std::make_shared<Inbox<RestResponse>>(cluster_.clock());
+    asio::co_spawn(
+        loop.executor(),
+        serve_rest(cluster_.node(at).http(index), loop.clock(), std::move(request), inbox),
+        [](const std::exception_ptr& escaped) { check(escaped == nullptr); });
+    response = co_await inbox->next(deadline);
+  }
+  if (!response) response.emplace().delivered = serves;
+  if (response->status == 0 || response->status >= 500) ++failures_;
+  co_return *std::move(response);
+}
+
+Task<void> SimTransport::delay(Duration time) {
+  return sleep_until(cluster_.clock(), cluster_.clock().now() + time);
+}
+
+void SimTransport::complete(Task<void> task) {
+  check(sim::run(cluster_.scheduler(), sim::outside, std::move(task), std::chrono::hours(1)));
+}
+
+}  // namespace ouro::node

@@ -1,0 +1,6 @@
+suites += {'security': [files(
+    'audit_log_test.cpp',
+    'grant_set_test.cpp',
+    'rate_limiter_test.cpp',
+    'token_test.cpp',
+  ), [security, sim]]}

@@ -1,0 +1,12 @@
+# The hosting of strong buckets: everything beneath their state machine.
+suites += {'shards': [
+  files(
+    'census_test.cpp',
+    'members_test.cpp',
+    'replica_store_test.cpp',
+    'shard_wire_test.cpp',
+    'shard_cluster.cpp',
+    'lifecycle_test.cpp',
+    'faults_test.cpp',
+    'moves_test.cpp',
+  ), [sim_cluster, strong]]}

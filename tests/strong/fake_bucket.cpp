@@ -1,0 +1,210 @@
+#include "tests/strong/fake_bucket.hpp"
+
+#include "strong/model/encoding.hpp"
+
+#include <utility>
+
+namespace ouro::strong::fake {
+
+FakeBucket::FakeBucket(unsigned shards, bool watch)
+    : layout_{"b", "", 7, shards}, faults_(shards), leaders_(shards), deposed_(shards) {
+  properties.watch = watch;
+  for (unsigned shard = 0; shard < shards; ++shard) replace(shard, {});
+  settle();
+}
+
+std::string FakeBucket::key_in(unsigned shard, unsigned index) const {
+  const std::string stem = "key-" + std::to_string(index) + "-";
+  for (unsigned suffix = 0;; ++suffix)
+    if (std::string key = stem + std::to_string(suffix); layout_.shard_of(key) == shard) return key;
+}
+
+std::size_t FakeBucket::count(unsigned shard, RowKind kind) const {
+  std::size_t rows = 0;
+  for (const auto& [key, value] : leaders_[shard]->applied_rows())
+    if (key.front() == static_cast<char>(kind)) ++rows;
+  return rows;
+}
+
+bool FakeBucket::quiescent() const {
+  for (unsigned shard = 0; shard < layout_.shards; ++shard)
+    if (count(shard, RowKind::hold) + count(shard, RowKind::decision) > 0) return false;
+  return true;
+}
+
+Awaited FakeBucket::post(unsigned shard, const ShardRequest& request, Duration timeout) {
+  auto awaited = std::make_shared<std::optional<ShardResponse>>();
+  open(nullptr, shard, encode_shard_request(request), now_ + timeout,
+       [awaited](const Result<SharedBytes>& result) { *awaited = decode_shard_response(result); });
+  return awaited;
+}
+
+Awaited FakeBucket::post(Txn txn) {
+  const unsigned home = home_of(txn, layout_);
+  return post(home, TxnCall{std::move(txn)});
+}
+
+Awaited FakeBucket::start(unsigned shard, const ShardRequest& request) {
+  Awaited awaited = post(shard, request);
+  settle();
+  return awaited;
+}
+
+Awaited FakeBucket::start(Txn txn) {
+  Awaited awaited = post(std::move(txn));
+  settle();
+  return awaited;
+}
+
+Awaited FakeBucket::start_at_deposed(unsigned shard, const ShardRequest& request) {
+  Awaited awaited = post(shard, request);
+  network_.back().exchange->to_deposed = true;
+  settle();
+  return awaited;
+}
+
+std::string FakeBucket::read(const std::string& key) {
+  const Awaited awaited = start(txn_of({get_op(key)}));
+  if (state_of(awaited) != "ok") return state_of(awaited);
+  const OperationResult result = got<TxnResult>(awaited).results.at(0);
+  return result.existed ? bytes_of(result) : "absent";
+}
+
+bool FakeBucket::step(Random* random) {
+  std::vector<std::function<void()>> steps;
+  for (const std::vector<FakeTerm*>* terms : {&leaders_, &deposed_})
+    for (FakeTerm* term : *terms)
+      if (term != nullptr) term->add_steps(steps);
+  for (std::size_t index = 0; index < network_.size(); ++index)
+    if (network_[index].response || !delays || !delays(network_[index].exchange->sent))
+      steps.emplace_back([this, index] { deliver(index); });
+  if (steps.empty()) return false;
+  steps[random != nullptr ? random->below(steps.size()) : 0]();
+  return true;
+}
+
+void FakeBucket::settle() {
+  while (step()) {
+  }
+}
+
+void FakeBucket::tick() {
+  now_ += std::chrono::milliseconds(50);
+  for (const std::vector<FakeTerm*>* terms : {&leaders_, &deposed_})
+    for (const FakeTerm* term : *terms)
+      if (term != nullptr) term->machine()->tick();
+  std::erase_if(open_, [](const auto& exchange) { return !exchange->done; });
+  const std::vector<std::shared_ptr<Exchange>> waiting = open_;  // callbacks open more
+  for (const auto& exchange : waiting)
+    if (exchange->deadline <= now_) finish(*exchange, Error{ErrorCode::timeout, "timed out"});
+}
+
+void FakeBucket::advance(Duration time) {
+  settle();
+  for (const Instant until = now_ + time; now_ < until;) {
+    tick();
+    settle();
+  }
+}
+
+void FakeBucket::depose(unsigned shard, std::size_t survivors) {
+  replace(shard, leaders_[shard]->depose(survivors));
+}
+
+void FakeBucket::stop_deposed(unsigned shard) {
+  if (FakeTerm* const term = std::exchange(deposed_[shard], nullptr)) term->stop();
+}
+
+void FakeBucket::change_leader(unsigned shard, std::size_t survivors) {
+  depose(shard, survivors);
+  stop_deposed(shard);
+}
+
+void FakeBucket::replace(unsigned shard, RowMap rows) {
+  stop_deposed(shard);
+  deposed_[shard] = leaders_[shard];
+  if (deposed_[shard] != nullptr) deposed_[shard]->depose(0);
+  const TermFacts facts{layout_.bucket,    1,    shard,         layout_.shards, layout_.hash_seed,
+                        terms_.size() + 1, era_, recovered_era_};
+  const auto send = [this](const FakeTerm& from, unsigned to, SharedBytes bytes, Instant deadline,
+                           Respond done) {
+    open(&from, to, std::move(bytes), deadline, std::move(done));
+  };
+  terms_.push_back(std::make_unique<FakeTerm>(
+      FakeTerm::Parts{facts, properties, now_, faults_[shard], send}, std::move(rows)));
+  leaders_[shard] = terms_.back().get();
+}
+
+void FakeBucket::recover(std::optional<unsigned> lost) {
+  recovered_era_ = ++era_;
+  for (unsigned shard = 0; shard < layout_.shards; ++shard) {
+    replace(shard, shard == lost ? RowMap() : leaders_[shard]->depose(0));
+    stop_deposed(shard);
+  }
+}
+
+void FakeBucket::lose(Random& random) {
+  if (network_.empty()) return;
+  InFlight& message = network_[random.below(network_.size())];
+  message.response.emplace(Error{ErrorCode::connection_lost, "the connection broke"});
+}
+
+void FakeBucket::open(const FakeTerm* from, unsigned shard, SharedBytes bytes, Instant deadline,
+                      Respond done) {
+  Sent sent{shard, decode_shard_request(bytes).value()};
+  if (from != nullptr) history.push_back(sent);
+  open_.push_back(std::make_shared<Exchange>(
+      Exchange{std::move(sent), std::move(bytes), deadline, from, std::move(done)}));
+  network_.push_back({open_.back(), std::nullopt});
+}
+
+void FakeBucket::deliver(std::size_t index) {
+  InFlight message = std::move(network_[index]);
+  network_.erase(network_.begin() + static_cast<std::ptrdiff_t>(index));
+  const std::shared_ptr<Exchange> exchange = message.exchange;
+  if (message.response) return finish(*exchange, std::move(*message.response));
+  const unsigned shard = exchange->sent.shard;
+  FakeTerm* const to =
+      std::exchange(exchange->to_deposed, false) ? deposed_[shard] : leaders_[shard];
+  to->machine()->serve(exchange->bytes, exchange->deadline,
+                       [this, exchange](Result<SharedBytes> response) {
+                         // Like the router, it sends again what was certainly not applied.
+                         if (!response && response.error().code == ErrorCode::not_leader)
+                           return network_.push_back({exchange, std::nullopt});
+                         network_.push_back({exchange, std::move(response)});
+                       });
+}
+
+void FakeBucket::finish(Exchange& exchange, Result<SharedBytes> response) {
+  Respond done = std::move(exchange.done);
+  exchange.done = Respond();
+  if (done && (exchange.from == nullptr || exchange.from->machine() != nullptr))
+    done(std::move(response));
+}
+
+std::string state_of(const Awaited& awaited) {
+  if (!*awaited) return "waiting";
+  const auto* const failure = std::get_if<Failure>(&**awaited);
+  if (failure == nullptr) return "ok";
+  return failure->indeterminate ? "indeterminate" : std::string(name(failure->code));
+}
+
+Operation get_op(std::string key) { return {Operation::Kind::get, std::move(key)}; }
+
+Operation put_op(std::string key, std::string value) {
+  return {Operation::Kind::put, std::move(key), SharedBytes(std::move(value))};
+}
+
+Operation add_op(std::string key, std::int64_t by) {
+  return {.kind = Operation::Kind::add, .key = std::move(key), .by = by};
+}
+
+Operation remove_op(std::string key) { return {Operation::Kind::remove, std::move(key)}; }
+
+Txn txn_of(std::vector<Operation> operations) { return {.then = std::move(operations)}; }
+
+std::string bytes_of(const OperationResult& result) {
+  return std::string(result.value.bytes.view());
+}
+
+}  // namespace ouro::strong::fake

@@ -1,0 +1,79 @@
+// A Leadership without Raft, whose every step a test triggers.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "strong/machine.hpp"
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::strong::fake {
+
+using RowMap = std::map<std::string, SharedBytes, std::less<>>;
+
+/// Applies to the current and later leaders of a shard.
+struct ShardFaults {
+  bool commits = true;
+  bool applies = true;
+  bool confirms = true;
+  bool proposes = true;  ///< False: Raft refuses new entries as busy.
+  bool cold = false;     ///< Every read needs the disk.
+  bool unreadable = false;
+  Status writable{};
+};
+
+class FakeTerm final : public Leadership {
+ public:
+  struct Parts {
+    TermFacts facts;
+    const cluster::BucketProperties& properties;
+    const Instant& now;
+    const ShardFaults& faults;
+    std::function<void(const FakeTerm&, unsigned, SharedBytes, Instant, Respond)> send;
+  };
+
+  FakeTerm(Parts parts, RowMap rows);
+
+  /// Null once the term is stopped.
+  ShardMachine* machine() const { return machine_.get(); }
+  const RowMap& applied_rows() const { return *applied_; }
+  /// Appends the steps that are possible now.
+  void add_steps(std::vector<std::function<void()>>& steps);
+  /// From now on it neither commits nor confirms. Returns the rows of its successor: all committed
+  /// writes, and up to `survivors` further proposed ones.
+  RowMap depose(std::size_t survivors);
+  void stop();
+
+  const TermFacts& facts() const override { return parts_.facts; }
+  const cluster::BucketProperties& properties() const override { return parts_.properties; }
+  Instant now() const override { return parts_.now; }
+  std::shared_ptr<const Rows> rows() const override { return rows_; }
+  Ticket write(std::vector<RowChange> changes) override;
+  Ticket proposed() const override { return proposed_; }
+  Status writable() const override { return parts_.faults.writable; }
+  void confirm(UniqueFunction<void()> done) override { confirmations_.push_back(std::move(done)); }
+  void offload(Job job, UniqueFunction<void()> done) override;
+  void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
+  void request_era() override { ++era_requests; }
+
+  unsigned era_requests = 0;
+
+ private:
+  Parts parts_;
+  std::shared_ptr<RowMap> applied_;
+  std::shared_ptr<const Rows> rows_;
+  std::vector<std::vector<RowChange>> log_;  // by ticket - 1
+  Ticket proposed_ = 0;
+  Ticket committed_ = 0;
+  Ticket visible_ = 0;
+  bool deposed_ = false;
+  std::deque<UniqueFunction<void()>> confirmations_;
+  std::deque<UniqueFunction<void()>> jobs_;  // each job, then its completion
+  std::unique_ptr<ShardMachine> machine_;
+};
+
+}  // namespace ouro::strong::fake

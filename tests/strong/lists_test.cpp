@@ -1,0 +1,146 @@
+// List pages, cuts, events and cursors.
+#include "strong/model/cursors.hpp"
+#include "tests/strong/fake_bucket.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::strong::lists_test {
+
+using namespace fake;
+using namespace std::chrono_literals;
+
+PageCall page_of(std::optional<UniqueId> pin = {}) { return {{}, 100, 1 << 20, true, pin}; }
+
+std::string contents(const Page& page) {
+  std::string text;
+  for (const Listed& item : page.items) text.append(item.key).append(item.value.bytes.view());
+  return text;
+}
+
+TEST_CASE("a page shows its range, up to its limits") {
+  FakeBucket bucket(1);
+  bucket.start(txn_of({put_op("a", "1"), put_op("b", "2"), put_op("c", "3"), put_op("d", "4")}));
+  const Page range = got<Page>(bucket.start(0, PageCall{{"b", "d"}, 2, 1000, true}));
+  CHECK(contents(range) == "b2c3");
+  CHECK(!range.more);
+  const Page counted = got<Page>(bucket.start(0, PageCall{{}, 3, 1000, false}));
+  CHECK(contents(counted) == "abc");
+  CHECK((counted.more && counted.items.at(0).size == 1));
+  CHECK(contents(got<Page>(bucket.start(0, PageCall{{}, 3, 1, true}))) == "a1");
+  CHECK(got<Page>(bucket.start(0, PageCall{{"d", "b"}, 3, 1000})).items.empty());
+}
+
+TEST_CASE("a page waits for a committed transaction that inserts into its range") {
+  FakeBucket bucket(2);
+  const std::string key = bucket.key_in(1);
+  bucket.delays = requests_to<ResolveCall>(1);
+  bucket.start(txn_of({put_op(bucket.key_in(0), "1"), put_op(key, "1")}));
+  const Awaited page = bucket.start(1, page_of());
+  CHECK(state_of(page) == "waiting");
+  CHECK(state_of(bucket.start(1, PageCall{{"x", "y"}, 1, 1})) == "ok");
+  bucket.delays = nullptr;
+  bucket.settle();
+  CHECK(contents(got<Page>(page)) == key + "1");
+}
+
+TEST_CASE("a cut waits for a committed transaction that is not delivered") {
+  FakeBucket bucket(2);
+  const std::string key = bucket.key_in(1);
+  bucket.delays = requests_to<ResolveCall>(1);
+  bucket.start(txn_of({put_op(bucket.key_in(0), "1"), put_op(key, "1")}));
+  const Awaited cut = bucket.start(0, CutCall{{}, {0, 1}});
+  CHECK(state_of(cut) == "waiting");
+  bucket.delays = nullptr;
+  bucket.settle();
+  CHECK(contents(got<Page>(bucket.start(1, page_of(got<Cut>(cut).pins.at(1))))) == key + "1");
+}
+
+TEST_CASE("a cut shows acknowledged writes and no later ones until it is idle for a minute",
+          "[cut_sees_pending]") {
+  FakeBucket bucket(2, true);
+  const std::string a = bucket.key_in(0), b = bucket.key_in(1);
+  const Txn transfer = txn_of({add_op(a, -1), add_op(b, 1)});
+  bucket.faults(1).applies = false;
+  REQUIRE(state_of(bucket.start(transfer)) == "ok");
+  const Awaited cutting = bucket.start(0, CutCall{{}, {0, 1}});
+  const Awaited later = bucket.start(transfer);
+  CHECK(state_of(cutting) == "waiting");
+  bucket.faults(1).applies = true;
+  bucket.settle();
+  REQUIRE(state_of(later) == "ok");
+
+  const Cut cut = got<Cut>(cutting);
+  bucket.advance(59s);
+  CHECK(contents(got<Page>(bucket.start(1, page_of(cut.pins.at(1))))) == b + "1");
+  const Events since = got<Events>(bucket.start(1, PollCall{cut.positions.at(1)}));
+  REQUIRE(since.groups.size() == 1);
+  CHECK(since.groups[0].events.at(0).etag == got<TxnResult>(later).results.at(1).value.etag);
+  bucket.advance(2s);
+  CHECK(state_of(bucket.start(0, page_of(cut.pins.at(0)))) == "cursor_too_old");
+  CHECK(state_of(bucket.start(1, page_of(cut.pins.at(1)))) == "ok");
+}
+
+TEST_CASE("events come once and in the order of their application", "[event_position][S-65]") {
+  FakeBucket bucket(2, true);
+  const std::string first = bucket.key_in(1), second = bucket.key_in(1, 1);
+  const FeedPosition start = got<Events>(bucket.start(1, PollCall{})).position;
+  const Awaited waiting = bucket.start(1, PollCall{start, "", 3000});
+  bucket.delays = requests_to<ResolveCall>(1);
+  bucket.start(txn_of({put_op(bucket.key_in(0), "1"), put_op(first, "1")}));
+  CHECK(state_of(waiting) == "waiting");
+  Txn expiring = txn_of({put_op(second, "2")});
+  expiring.then[0].ttl_seconds = 1;
+  bucket.start(expiring);
+  const Events early = got<Events>(waiting);
+  bucket.delays = nullptr;
+  bucket.advance(1100ms);
+  bucket.change_leader(1);
+
+  const Events late = got<Events>(bucket.start(1, PollCall{early.position}));
+  REQUIRE(late.groups.size() == 2);
+  CHECK(late.groups[0].events.at(0).key == first);
+  CHECK(late.groups[0].events.at(0).etag < early.groups.at(0).events.at(0).etag);
+  CHECK(late.groups[1].events.at(0).etag == 0);
+  const Events filtered = got<Events>(bucket.start(1, PollCall{start, "other"}));
+  CHECK(filtered.groups.empty());
+  CHECK(filtered.position.count == late.position.count);
+
+  bucket.skip(11min);
+  bucket.advance(200ms);
+  CHECK(bucket.count(1, RowKind::events) == 0);
+  CHECK(state_of(bucket.start(1, PollCall{early.position})) == "cursor_too_old");
+  CHECK(state_of(bucket.start(1, PollCall{late.position})) == "ok");
+  CHECK(state_of(bucket.start(1, PollCall{FeedPosition{0, 99}})) == "cursor_too_old");
+}
+
+TEST_CASE("merged pages end where a shard may have omitted keys") {
+  const Page truncated{{{"a"}, {"c"}}, true}, complete{{{"b"}, {"d"}}, false};
+  const Page merged = merge_shard_pages({truncated, complete}, 10);
+  CHECK(contents(merged) == "abc");
+  CHECK(merged.more);
+  CHECK(merge_shard_pages({complete, {}}, 1).more);
+  CHECK(!merge_shard_pages({complete, {}}, 2).more);
+}
+
+TEST_CASE("the range of a list is the intersection of its prefix and its bounds") {
+  CHECK(range_of({.prefix = "ab"}).end == "ac");
+  CHECK(range_of({.prefix = "a\xff"}).end == "b");
+  CHECK(range_of({.prefix = "\xff"}).end.empty());
+  CHECK(range_of({.prefix = "ab", .start = "a"}).start == "ab");
+  CHECK(range_of({.prefix = "ab", .end = "z"}).end == "ac");
+  CHECK(range_of({.prefix = "ab", .end = "abc"}).end == "abc");
+}
+
+TEST_CASE("a cursor is valid for one request on one bucket") {
+  const Cursor fresh{.first_era = 3, .scope = watch_scope("p")};
+  Cursor cursor = fresh;
+  cursor.positions = {{0, 5}, {0, 9}};
+  const std::string text = format_cursor(cursor);
+  CHECK(parse_cursor(text, fresh, 2)->positions.at(1).count == 9);
+  const auto failure = [](const Outcome<Cursor>& parsed) { return name(parsed.error().code); };
+  CHECK(failure(parse_cursor(text, fresh, 4)) == "invalid_argument");
+  CHECK(failure(parse_cursor(text.substr(4), fresh, 2)) == "invalid_argument");
+  CHECK(failure(parse_cursor(text, {.first_era = 3, .scope = 1}, 2)) == "invalid_argument");
+  CHECK(failure(parse_cursor(text, {.first_era = 4, .scope = fresh.scope}, 2)) == "cursor_too_old");
+}
+
+}  // namespace ouro::strong::lists_test

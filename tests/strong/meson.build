@@ -1,0 +1,13 @@
+# The state machine of strong buckets, over a fake host.
+suites += {'strong': [
+  files(
+    'encoding_test.cpp',
+    'evaluate_test.cpp',
+    'fake_bucket.cpp',
+    'fake_term.cpp',
+    'holds_test.cpp',
+    'leases_test.cpp',
+    'lists_test.cpp',
+    'protocol_faults_test.cpp',
+    'protocol_test.cpp',
+  ), [strong]]}

@@ -1,0 +1,104 @@
+// The data browser on real nodes: it changes exactly the key, and exactly the bytes, that it is told to.
+
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
+
+let demo, browser, page;
+
+const json = async (method, path, body) => {
+  const response = await demo.ask(path, { method, body: JSON.stringify(body) });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${path}: ${text}`);
+  return JSON.parse(text);
+};
+const operate = async (op, name, fields) => (await json('POST', '/v1/batch', { ops: [{ op, ...name, ...fields }] })).results[0];
+const press = (name) => page.getByRole('button', { name, exact: true }).click();
+const editor = () => page.getByRole('textbox', { name: 'Value' });
+
+async function show(query) {
+  await page.goto('about:blank');
+  await page.goto(`${demo.nodes[0]}/ui/#/data?${new URLSearchParams(query)}`);
+}
+
+async function append(text) {
+  await press('Edit');
+  await editor().fill((await editor().inputValue()) + text);
+}
+
+async function save() {
+  await press('Save');
+  await page.getByRole('button', { name: 'Refresh' }).waitFor();
+}
+
+before(async () => {
+  [demo, browser] = await Promise.all([Demo.start(1), openBrowser()]);
+  page = await browser.newPage();
+});
+after(async () => {
+  await browser?.close();
+  await demo?.end();
+});
+
+describe('the data browser', () => {
+  const bystander = { bucket: 'cities', key: 'porto' };
+  const names = [...['../cities/porto', '.', '..', 'a//b+c d', '%2e%2e/\n'].map((key) => ({ bucket: 'odd', key })), { bucket: 'odd', key_base64: '/wA=' }, { bucket: '..', key: 'kv/cities/porto' }];
+  for (const name of names)
+    it(`edits and deletes ${JSON.stringify(name)} and no other key`, async () => {
+      await operate('put', bystander, { value: 'stays' });
+      await operate('put', name, { value: 'a' });
+      await show({ bucket: name.bucket });
+      await page.getByRole('group', { name: `Keys of ${name.bucket}` }).getByRole('link').click();
+      await append('b');
+      await save();
+      assert.equal((await operate('get', name)).value, 'ab');
+      await press('Delete');
+      await press('Confirm delete');
+      await page.getByText('has no such key.').waitFor();
+      assert.equal((await operate('get', name)).status, 404);
+      assert.equal((await operate('get', bystander)).value, 'stays');
+    });
+
+  for (const conflict of ['siblings', 'strong'])
+    it(`keeps numbers, line endings, metadata and expiry in an edit (${conflict})`, async () => {
+      await json('PUT', `/v1/buckets/${conflict}`, { conflict, ttl: 600 });
+      const value = '{"id":12345678901234567890,\r\n"price":1.10}';
+      for (const ttl of [0, 86_400]) {
+        const name = { bucket: conflict, key: `ttl-${ttl}` };
+        await operate('put', name, { value, ttl, content_type: 'application/json', meta: { by: 'José' } });
+        const old = await operate('get', name);
+        await show(name);
+        await page.getByText('"id": 12345678901234567890').waitFor();
+        await append(' ');
+        await save();
+        const now = await operate('get', name);
+        assert.deepEqual([now.value, now.content_type, now.meta], [`${value} `, old.content_type, old.meta]);
+        assert.ok(ttl ? Math.abs(Date.parse(now.expires) - Date.parse(old.expires)) < 60_000 : !now.expires, now.expires);
+      }
+    });
+
+  it('does not overwrite a concurrent write to a strong bucket', async () => {
+    await json('PUT', '/v1/buckets/guarded', { conflict: 'strong' });
+    const name = { bucket: 'guarded', key: 'k' };
+    await operate('put', name, { value: 'first' });
+    await show(name);
+    await append(' mine');
+    await operate('put', name, { value: 'theirs' });
+    await press('Save');
+    await page.getByText('the key has changed').waitFor();
+    assert.deepEqual([(await operate('get', name)).value, await editor().inputValue()], ['theirs', 'first mine']);
+  });
+
+  it('shows the shards, leaders, lock holders and waiters of a strong bucket', async () => {
+    await json('PUT', '/v1/buckets/jobs', { conflict: 'strong', shards: 2 });
+    const lease = async () => (await json('POST', '/v1/leases/jobs', { ttl: 600 })).lease;
+    const holder = await json('POST', '/v1/locks/jobs/nightly', { lease: await lease() });
+    await json('POST', '/v1/locks/jobs/nightly', { lease: await lease(), wait: 1 });
+    await show({ bucket: 'jobs' });
+    const cells = (table) => page.getByRole('group', { name: table }).locator('tbody td').allInnerTexts();
+    await until(async () => (await cells('Locks of jobs')).length > 0, 'the lock is listed');
+    assert.deepEqual((await cells('Locks of jobs')).map((cell) => cell.trim()), [holder.lease, holder.token, '1']);
+    await until(async () => (await page.getByRole('group', { name: 'Shards of jobs' }).locator('b').allInnerTexts()).join() === 'n1,n1', 'both leaders are shown');
+    assert.deepEqual(await seriousBarriers(page), []);
+  });
+});

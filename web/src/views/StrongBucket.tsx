@@ -1,0 +1,77 @@
+// The shards and the held locks of a strong bucket.
+
+import { useState } from 'preact/hooks';
+import { bucketPath } from '../api/client';
+import type { Locks as LockList, Shard } from '../api/types';
+import { bytes, plural, unknown } from '../model/format';
+import { useAsked } from '../parts/asked';
+import { Panel, Refusal, Sign, Table, type Mood } from '../parts/basic';
+import { may } from '../session';
+
+const refresh_ms = 2000;
+const locks_shown = 100;
+const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'warning', unavailable: 'bad' };
+
+function Shards({ bucket }: { bucket: string }) {
+  const { data, problem } = useAsked<{ shards: Shard[] }>(bucketPath('/v1/shards', bucket), refresh_ms);
+  return (
+    <Panel title="Shards" aside={data && plural(data.shards.length, 'shard')}>
+      {(problem || !data) && <Refusal problem={problem} what="strong buckets" />}
+      {data && (
+        <Table
+          label={`Shards of ${bucket}`}
+          rows={data.shards}
+          id={(row) => row.shard}
+          columns={[
+            { name: 'Shard', by: (row) => row.shard, cell: (row) => row.shard },
+            { name: 'State', by: (row) => row.state, cell: (row) => <Sign mood={moods[row.state] ?? 'info'}>{row.state}</Sign> },
+            { name: 'Leader', by: (row) => row.leader, cell: (row) => <b>{row.leader ?? unknown}</b> },
+            { name: 'Replicas', cell: (row) => [...(row.voters ?? []), ...(row.learners ?? []).map((name) => `${name} (learner)`)].join(', ') },
+            { name: 'Term', number: true, cell: (row) => row.term ?? unknown },
+            { name: 'Prepared', number: true, by: (row) => row.prepared, cell: (row) => row.prepared ?? unknown },
+            { name: 'Size', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
+          ]}
+        />
+      )}
+    </Panel>
+  );
+}
+
+function Locks({ bucket }: { bucket: string }) {
+  const [pages, setPages] = useState<string[]>([]);
+  const after = pages.length ? `&after=${encodeURIComponent(pages.at(-1)!)}` : '';
+  const { data, problem } = useAsked<LockList>(`${bucketPath('/v1/locks', bucket)}?limit=${locks_shown}${after}`, refresh_ms);
+  const last = data?.locks.at(-1);
+  return (
+    <Panel title="Locks">
+      {(problem || !data) && <Refusal problem={problem} what="locks" />}
+      {data && (
+        <Table
+          label={`Locks of ${bucket}`}
+          rows={data.locks}
+          id={(row) => row.name}
+          empty="No locks are held."
+          columns={[
+            { name: 'Lock', by: (row) => row.name, cell: (row) => row.name },
+            { name: 'Holder', by: (row) => row.user, cell: (row) => <>{row.user} {row.lease && <code title="Lease">{row.lease}</code>}</> },
+            { name: 'Fencing token', cell: (row) => <code>{row.token ?? unknown}</code> },
+            { name: 'Waiters', number: true, by: (row) => row.waiters, cell: (row) => row.waiters },
+          ]}
+        />
+      )}
+      <div class="buttons">
+        {pages.length > 0 && <button type="button" onClick={() => setPages(pages.slice(0, -1))}>Previous locks</button>}
+        {data?.more && last && <button type="button" onClick={() => setPages([...pages, last.name])}>More locks</button>}
+      </div>
+    </Panel>
+  );
+}
+
+export function StrongBucket({ bucket }: { bucket: string }) {
+  return (
+    <div class="stack">
+      {may('lock', bucket) && <Locks bucket={bucket} />}
+      <Shards bucket={bucket} />
+    </div>
+  );
+}

@@ -127,7 +127,7 @@ Status DestinationLock::check_age() {
 
 Status DestinationLock::keep() {
   if (!held_) return {};
-  if (const Status young = check_age(); !young) return young;
+  if (Status young = check_age(); !young) return young;
   const Duration began = environment_.elapsed();
   if (began - renewed_.load() < Duration(ttl_) / renewals_per_ttl) return {};
   const std::unique_lock guard(writing_, std::try_to_lock);
@@ -136,14 +136,14 @@ Status DestinationLock::keep() {
   const bool written = store_.put(name_, lock_content).has_value();
   if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
   // A write that ends too late may have followed the lock's removal by a rival.
-  const Status young = check_age();
+  Status young = check_age();
   if (young && written) renewed_ = began;
   return young;
 }
 
 Status DestinationLock::confirm() {
   if (!held_) return {};
-  if (const Status young = check_age(); !young) return young;
+  if (Status young = check_age(); !young) return young;
   std::unique_lock guard(writing_);
   const std::string name = name_;
   guard.unlock();

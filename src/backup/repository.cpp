@@ -90,7 +90,7 @@ Status Repository::for_each(const std::string& folder,
   std::string next;
   do {
     if (environment_.interrupted()) return interruption();
-    if (const Status locked = lock_.keep(); !locked) return locked;
+    if (Status locked = lock_.keep(); !locked) return locked;
     const Result<ObjectListing> page =
         with_retries(environment_, [&] { return store_.list(folder, next); });
     if (!page) return page.error();

@@ -97,8 +97,7 @@ class BackupRun {
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
-    if (const Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded)
-      return loaded;
+    if (Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded) return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
@@ -175,7 +174,7 @@ class BackupRun {
         with_retries(environment_, [&] { return cluster_.bucket(name, false); });
     if (!state) return state.error();
     BucketBackup bucket{state->info};
-    if (const Status kept = keep_finished(bucket); !kept) return kept;
+    if (Status kept = keep_finished(bucket); !kept) return kept;
     update([&] { buckets_[name] = bucket; });
     std::uint64_t estimate = 0;
     if (!ranges_left(bucket).empty()) {
@@ -252,7 +251,7 @@ class BackupRun {
       if (cancelled) return interruption();
       const Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
       if (!page) return page.error();
-      if (const Status added = add_records(page->records, chunker, segment); !added) return added;
+      if (Status added = add_records(page->records, chunker, segment); !added) return added;
       request.cursor = page->cursor;
       std::uint64_t estimate = extrapolate(segment.bytes, task.range, page->token);
       if (estimate == 0) estimate = task.estimate;
@@ -263,7 +262,7 @@ class BackupRun {
         environment_.progress("backing up", done_, total_);
       });
     } while (!request.cursor.empty());
-    if (const Status stored = store_chunk(chunker, segment); !stored) return stored;
+    if (Status stored = store_chunk(chunker, segment); !stored) return stored;
     bool due = false;
     update([&] {
       buckets_[task.bucket.name].segments.push_back(std::move(segment));
@@ -296,7 +295,7 @@ class BackupRun {
     while (each.next()) {
       ++segment.keys;
       if (!chunker.add(each.record().key, each.encoded())) continue;
-      if (const Status stored = store_chunk(chunker, segment); !stored) return stored;
+      if (Status stored = store_chunk(chunker, segment); !stored) return stored;
     }
     segment.bytes += records.size();
     return each.status();

@@ -48,7 +48,7 @@ Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
 
 Status delete_objects(Repository& repository, std::size_t count, unsigned workers,
                       const std::function<std::string(std::size_t)>& name_of) {
-  if (const Status locked = repository.lock().confirm(); !locked) return locked;
+  if (Status locked = repository.lock().confirm(); !locked) return locked;
   return run_parallel(count, workers, [&](std::size_t i, const auto&) -> Status {
     if (repository.environment().interrupted()) return interruption();
     return repository.remove(name_of(i));

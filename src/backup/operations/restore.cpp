@@ -71,7 +71,7 @@ class RestoreRun {
     Result<std::string> id = std::string();
     if (!options_.backup.empty()) id = find_backup(ids, options_.backup);
     if (!id) return id.error();
-    if (const Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
+    if (Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
     if (id->empty()) {
       const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository_, nullptr);
       id = catalog ? latest_backup(*catalog, info_.id) : Result<std::string>(catalog.error());
@@ -89,7 +89,7 @@ class RestoreRun {
         std::ranges::count(ids, journal->backup) == 0 ||
         (!wanted.empty() && wanted != journal->backup))
       return {};
-    if (const Status opened = open_backup(journal->backup); !opened) return opened;
+    if (Status opened = open_backup(journal->backup); !opened) return opened;
     const Result<std::vector<std::uint64_t>> now = generations();
     if (!now) return now.error();
     if (*now != journal->generations) return {};
@@ -259,8 +259,7 @@ class RestoreRun {
     for (const BucketBackup& bucket : manifest_.buckets)
       report_.buckets.push_back(bucket.info.name);
     if (report_.resumed && options_.access)
-      if (const Status set = retried([&] { return cluster_.import_access(manifest_.access); });
-          !set)
+      if (Status set = retried([&] { return cluster_.import_access(manifest_.access); }); !set)
         return set;
     return writable_ && report_.problems.empty() ? repository_.remove(journal_object()) : Status();
   }

@@ -61,12 +61,12 @@ void activate_strong(State& state, const CreateStrong& create) {
 }
 
 Status check_creation(const State& state, const CreateStrong& create) {
-  if (const Status checked = check_bucket_name(create.name); !checked) return checked;
+  if (Status checked = check_bucket_name(create.name); !checked) return checked;
   if (create.properties.conflicts != Conflicts::strong)
     return invalid("the properties of a strong bucket must have conflict=strong");
-  if (const Status checked = check_properties(create.properties); !checked) return checked;
-  if (const Status room = check_names(state, create.name); !room) return room;
-  if (const Status era = check_era(state.era); !era) return era;
+  if (Status checked = check_properties(create.properties); !checked) return checked;
+  if (Status room = check_names(state, create.name); !room) return room;
+  if (Status era = check_era(state.era); !era) return era;
   if (state.held.contains(create.name) || is_changing(state, create.name))
     return refuse(ErrorCode::busy, "bucket " + create.name + " is being changed: try again later");
   State trial = state;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 #include "strong/host/replica_store.hpp"

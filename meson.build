@@ -40,29 +40,36 @@ boost = dependency('boost', version: '>=1.81').as_system()
 threads = dependency('threads')
 xxhash = dependency('libxxhash', default_options: wrapped + ['cli=false'])
 lz4 = dependency('liblz4', default_options: wrapped)
-protobuf = dependency('protobuf-lite', version: '>=3.21', default_options: wrapped)
 json = dependency('nlohmann_json', default_options: wrapped)
-cli11 = dependency('CLI11', default_options: wrapped)
-toml = dependency('tomlplusplus', default_options: wrapped)
-fmt = dependency('fmt', default_options: wrapped)
-spdlog = dependency('spdlog', default_options: wrapped)
-zlib = dependency('zlib', default_options: wrapped)
-zstd = dependency('libzstd', default_options: wrapped)
 # No wrap: who builds without a package manager still wants its system's security updates.
 libcrypto = dependency('libcrypto', version: '>=3.0')
-libssl = dependency('libssl', version: '>=3.0')
 curl = dependency('libcurl', version: '>=7.87')
-expat = dependency('expat', version: '>=2.4')
-# A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
-allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
 here = include_directories('.', 'src')
 # For code off the request path: -O1 compiles faster than -O2.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 
 # The layers, lowest first. A layer may link only what stands above it in this file.
 subdir('base')
-subdir('ring')
 subdir('engine')
+subdir('include')
+if meson.is_subproject() or not get_option('server')
+  subdir_done()
+endif
+
+# Only the server and the tests need these.
+protobuf = dependency('protobuf-lite', version: '>=3.21', default_options: wrapped)
+cli11 = dependency('CLI11', default_options: wrapped)
+toml = dependency('tomlplusplus', default_options: wrapped)
+fmt = dependency('fmt', default_options: wrapped)
+spdlog = dependency('spdlog', default_options: wrapped)
+zlib = dependency('zlib', default_options: wrapped)
+zstd = dependency('libzstd', default_options: wrapped)
+libssl = dependency('libssl', version: '>=3.0')
+expat = dependency('expat', version: '>=2.4')
+# A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
+allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
+
+subdir('ring')
 subdir('runtime')
 subdir('net')
 subdir('sim')

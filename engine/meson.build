@@ -74,5 +74,6 @@ engine_sources += files(
 )
 
 engine = declare_dependency(
-  link_with: static_library('engine', engine_sources, dependencies: [base, lz4]),
+  link_with: static_library('engine', engine_sources, dependencies: [base, lz4],
+    build_by_default: not meson.is_subproject()),
   dependencies: [base, lz4])

@@ -40,8 +40,10 @@ LAYERS = {
                           ((r"token", ("openssl/",)),)),
     "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
                      ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
-    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/"),
+    "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/", "ouro/sdk/"),
                         ((r"tls_channel", ("openssl/",)),)),
+    "include": Layer(("base", "engine", "runtime", "net"), RESULT + ("ouro/sdk/",)),
+    "examples": Layer(others=("ouro/",)),
 }
 DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
@@ -109,7 +111,7 @@ REAL_WORLD = re.compile(
     r"boost/asio/(ip|local|posix|ssl)/|boost/asio/(.*timer|.*thread_pool|signal_set|io_context|.*file)\.hpp"
     r"|(thread|future|filesystem|fstream|iostream|unistd\.h|fcntl\.h|signal\.h|spawn\.h|pthread\.h"
     r"|sys/.*|netinet/.*|arpa/.*|netdb\.h)$")
-REAL = ("net", "src/cli", "src/client", "src/backup")
+REAL = ("net", "src/cli", "src/client", "src/backup", "examples")
 # Memory is not the outside world: no run depends on it.
 MEMORY = ("base/pages.cpp", "sys/mman.h")
 # Each costs seconds in every file that includes it.

@@ -3,7 +3,7 @@ import dataclasses
 import pathlib
 import re
 
-FOLDERS = ("base", "ring", "engine", "runtime", "net", "sim", "src", "tests", "bench")
+FOLDERS = ("base", "ring", "engine", "runtime", "net", "sim", "src", "tests", "bench", "include", "examples")
 
 TOKEN = re.compile(r"[A-Za-z_]\w*|\d[\w.']*|->|::|\S")
 BLANKED = re.compile(

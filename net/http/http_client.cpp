@@ -1,7 +1,5 @@
 #include "net/http/http_client.hpp"
 
-#include "net/http/http_codec.hpp"
-
 #include <curl/curl.h>
 #include <poll.h>
 
@@ -24,6 +22,18 @@ struct Transfer {
   bool too_large = false;
   bool sent = false;  ///< From here on the server may have received the request.
 };
+
+// The installed client library has this file but not the server's parser, so it checks by itself.
+bool is_http_token(std::string_view text) {
+  constexpr std::string_view allowed =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$%&'*+-.^_`|~";
+  return !text.empty() && text.find_first_not_of(allowed) == text.npos;
+}
+
+bool has_control_byte(std::string_view text) {
+  return std::ranges::any_of(text,
+                             [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
+}
 
 bool is_read(const HttpClientRequest& request) {
   return request.method == "GET" || request.method == "HEAD";
@@ -86,12 +96,13 @@ Error failure(const HttpClientRequest& request, ErrorCode code, const std::strin
 
 bool is_clean(const HttpClientRequest& request) {
   for (const auto& [name, value] : request.fields)
-    if (!is_token(name) || has_control(value)) return false;
+    if (!is_http_token(name) || has_control_byte(value)) return false;
   // These would make libcurl read another host out of the URL.
-  const bool plain_host =
-      !has_control(request.host) && request.host.find_first_of("/?#@[]\\ \t") == std::string::npos;
-  return is_token(request.method) && plain_host && !request.target.empty() &&
-         !has_control(request.target) && request.target.find_first_of(" \t") == std::string::npos;
+  const bool plain_host = !has_control_byte(request.host) &&
+                          request.host.find_first_of("/?#@[]\\ \t") == std::string::npos;
+  return is_http_token(request.method) && plain_host && !request.target.empty() &&
+         !has_control_byte(request.target) &&
+         request.target.find_first_of(" \t") == std::string::npos;
 }
 
 /// The request's header lines, and the removal of those that libcurl adds by itself.
@@ -172,7 +183,9 @@ std::string host_field(const HttpClientRequest& request) {
 
 std::string_view HttpClientResponse::field(std::string_view name) const {
   for (const auto& [field_name, value] : fields)
-    if (same_token(field_name, name)) return value;
+    if (field_name.size() == name.size() &&
+        curl_strnequal(field_name.data(), name.data(), name.size()) != 0)
+      return value;
   return {};
 }
 

@@ -1,6 +1,5 @@
 #include "client/client.hpp"
 
-#include "net/http/http_codec.hpp"
 #include "runtime/url.hpp"
 
 #include <nlohmann/json.hpp>
@@ -15,6 +14,11 @@ namespace {
 constexpr std::chrono::milliseconds grace = std::chrono::seconds(2);
 // A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
 constexpr std::uint64_t answer_size_max = std::uint64_t{512} << 20;
+
+bool same_field_name(std::string_view a, std::string_view b) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  return std::ranges::equal(a, b, {}, lower, lower);
+}
 
 std::string name_path(std::string_view bucket, std::string_view key) {
   return percent_encode(bucket, false) + "/" + percent_encode(key, true);
@@ -79,7 +83,7 @@ bool worth_another(const Result<Answer>& answer, bool reads) {
 
 std::string_view Answer::field(std::string_view name) const {
   for (const auto& [field_name, value] : fields)
-    if (net::same_token(field_name, name)) return value;
+    if (same_field_name(field_name, name)) return value;
   return {};
 }
 
@@ -132,7 +136,7 @@ Result<Answer> Client::ask(net::HttpClientRequest request) {
   const bool reads = request.method == "GET";
   Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is named"};
   const auto authorizes = [](const auto& field) {
-    return net::same_token(field.first, "Authorization");
+    return same_field_name(field.first, "Authorization");
   };
   if (!credentials_.token.empty() && std::ranges::none_of(request.fields, authorizes))
     request.fields.emplace_back("Authorization", "Bearer " + credentials_.token);

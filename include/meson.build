@@ -1,0 +1,54 @@
+# The two libraries for other programs: installed with pkg-config files, or used as a subproject.
+# An installed archive also holds the objects of the layers below it. Both have the same objects of
+# base, so a program can link both.
+installs = not meson.is_subproject()
+public = include_directories('.')
+
+client_library = static_library('ouro-client',
+  files('../src/client/client.cpp', '../src/client/endpoint.cpp', '../src/client/sdk/json_codec.cpp',
+    '../net/http/http_client.cpp', '../net/os/system_random.cpp', '../runtime/url.cpp',
+    '../src/client/sdk/outcome.cpp', '../src/client/sdk/retry.cpp', '../src/client/sdk/batch.cpp',
+    '../src/client/sdk/bucket.cpp', '../src/client/sdk/client.cpp', '../src/client/sdk/lease.cpp',
+    '../src/client/sdk/lock.cpp', '../src/client/sdk/node_pool.cpp', '../src/client/sdk/scan.cpp',
+    '../src/client/sdk/target.cpp', '../src/client/sdk/transport.cpp', '../src/client/sdk/watch.cpp'),
+  dependencies: [base, curl, json, threads], override_options: light_optimization,
+  build_by_default: installs, install: installs, install_tag: 'devel')
+ouro_client_dep = declare_dependency(link_with: client_library, include_directories: [public, here],
+  dependencies: [boost, threads])
+
+engine_library = static_library('ouro-engine',
+  files('../net/disk/mapped_tail.cpp', '../net/disk/posix_file.cpp', '../net/disk/posix_file_system.cpp',
+    '../net/os/fault_guard.cpp', '../net/os/thread_lane.cpp'),
+  dependencies: [engine, threads], build_by_default: installs, install: installs, install_tag: 'devel')
+ouro_engine_dep = declare_dependency(link_with: engine_library, include_directories: [public, here],
+  dependencies: [boost, threads])
+
+meson.override_dependency('ouro-client', ouro_client_dep)
+meson.override_dependency('ouro-engine', ouro_engine_dep)
+
+if not installs
+  subdir_done()
+endif
+
+foreach folder, headers : {
+    '': ['ouro/client.hpp', 'ouro/engine.hpp'],
+    'sdk': ['ouro/sdk/bucket.hpp', 'ouro/sdk/client.hpp', 'ouro/sdk/lock.hpp', 'ouro/sdk/operation.hpp',
+      'ouro/sdk/outcome.hpp', 'ouro/sdk/scan.hpp', 'ouro/sdk/value.hpp', 'ouro/sdk/watch.hpp'],
+    'base': ['../base/file_system.hpp', '../base/function.hpp', '../base/lane.hpp', '../base/result.hpp',
+      '../base/shared_bytes.hpp'],
+    'client': ['../src/client/client.hpp', '../src/client/credentials.hpp', '../src/client/endpoint.hpp'],
+    'engine': ['../engine/batch.hpp', '../engine/db.hpp', '../engine/entry.hpp', '../engine/iterator.hpp',
+      '../engine/maintenance.hpp', '../engine/options.hpp'],
+    'net': ['../net/http_client.hpp', '../net/posix_file_system.hpp', '../net/thread_lane.hpp'],
+    'net/disk': ['../net/disk/posix_file_system.hpp'],
+    'net/http': ['../net/http/http_client.hpp'],
+    'net/os': ['../net/os/thread_lane.hpp']}
+  install_headers(headers, subdir: 'ouro' / folder)
+endforeach
+
+# The libraries are static, so what they link is public.
+foreach name, about : {'client': ['The client of the Ouro key-value store', ['libcurl']],
+    'engine': ['The storage engine of the Ouro key-value store', ['liblz4']]}
+  import('pkgconfig').generate(name: 'ouro-' + name, description: about[0], subdirs: ['.', 'ouro'],
+    libraries: ['-L${libdir}', '-louro-' + name, '-pthread'], requires: about[1] + ['libcrypto', 'libxxhash'])
+endforeach

@@ -1,0 +1,49 @@
+// The entry point of the client library: the nodes of one cluster and the connections to them.
+#pragma once
+
+#include <ouro/sdk/bucket.hpp>
+#include <ouro/sdk/outcome.hpp>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::sdk {
+
+struct ClientOptions {
+  /// Comma-separated "host", "host:port" or "https://host:port". A node without a scheme uses TLS
+  /// if a CA or certificate is given, or if a token would leave this machine.
+  std::string nodes = "127.0.0.1:7070";
+  std::string token{};
+  std::string ca_file{};    ///< PEM; the only CAs to trust. Empty: the system's.
+  std::string cert_file{};  ///< PEM; a client certificate and its chain.
+  std::string key_file{};   ///< Its private key. Empty: the key is in `cert_file`.
+  /// Learn the other members, and fail over to them. Turn it off behind a load balancer.
+  bool discover = true;
+  /// A call starts no attempt after this time. At most one day.
+  std::chrono::milliseconds timeout = std::chrono::seconds(30);
+  /// How long one node gets before the next one is tried. At most one minute.
+  std::chrono::milliseconds attempt_timeout = std::chrono::seconds(5);
+};
+
+/// All calls block. Safe to use from any number of threads; copies share the connections.
+class Client {
+ public:
+  /// Validates the options. The first request makes the first connection.
+  static Outcome<Client> open(const ClientOptions& options);
+
+  /// The handle remains valid after the client is destroyed.
+  Bucket bucket(std::string name) const { return {transport_, std::move(name)}; }
+
+  /// The URLs of the given and the discovered nodes.
+  std::vector<std::string> nodes() const;
+
+ private:
+  explicit Client(std::shared_ptr<Transport> transport) : transport_(std::move(transport)) {}
+
+  std::shared_ptr<Transport> transport_;
+};
+
+}  // namespace ouro::sdk

@@ -1,0 +1,84 @@
+// Iteration over the keys of a bucket.
+#pragma once
+
+#include <ouro/sdk/outcome.hpp>
+#include <ouro/sdk/value.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::sdk {
+
+class Transport;
+
+struct ScanOptions {
+  std::string prefix{};
+  std::string start{};    ///< Inclusive.
+  std::string end{};      ///< Exclusive. Empty: no end.
+  bool values = false;    ///< Fetch the newest value of each key.
+  bool reverse = false;   ///< Not in strong buckets.
+  bool snapshot = false;  ///< Strong buckets: all pages show one moment.
+  unsigned page_size = 1000;
+  std::string consistency{};
+};
+
+struct Item {
+  std::string key{};
+  Value value{};  ///< Its data is empty without ScanOptions::values.
+  std::uint64_t size = 0;
+  std::uint64_t siblings = 1;  ///< The number of values; Bucket::get() returns them all.
+};
+
+/// Fetches a page at a time, from any node. One thread at a time.
+///
+///   for (const Outcome<Item>& item : bucket.scan()) use(item.value());
+class Scan {
+ public:
+  /// Yields each item. A failure is yielded once, and ends the iteration.
+  class Iterator {
+   public:
+    using value_type = Outcome<Item>;
+    using difference_type = std::ptrdiff_t;
+
+    explicit Iterator(Scan& scan) : scan_(&scan) { ++*this; }
+    const Outcome<Item>& operator*() const { return *current_; }
+    Iterator& operator++();
+    void operator++(int) { ++*this; }
+    bool operator==(std::default_sentinel_t) const { return !current_; }
+
+   private:
+    Scan* scan_;
+    std::optional<Outcome<Item>> current_;
+  };
+
+  /// The next item, or nothing at the end. After a failure, another call continues the scan.
+  [[nodiscard]] Outcome<std::optional<Item>> next();
+
+  Iterator begin() { return Iterator(*this); }
+  std::default_sentinel_t end() const { return {}; }
+
+  /// For a snapshot of a watched bucket, once next() has succeeded: the WatchOptions::since that
+  /// delivers exactly the later changes.
+  const std::string& since() const { return since_; }
+
+ private:
+  friend class Bucket;
+
+  Scan(std::shared_ptr<Transport> transport, std::string target)
+      : transport_(std::move(transport)), target_(std::move(target)) {}
+
+  std::shared_ptr<Transport> transport_;
+  std::string target_;
+  std::deque<Item> page_;
+  std::string cursor_;
+  std::string since_;
+  bool more_ = true;
+};
+
+}  // namespace ouro::sdk

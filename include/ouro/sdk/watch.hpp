@@ -1,0 +1,66 @@
+// The changes of a bucket, across node failures.
+#pragma once
+
+#include <ouro/sdk/outcome.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::sdk {
+
+class Transport;
+
+struct WatchOptions {
+  std::string prefix{};
+  /// "now", "0" for all existing keys first, Watch::cursor() or Scan::since().
+  std::string since = "now";
+};
+
+struct Event {
+  enum class Kind : std::uint8_t {
+    put,
+    remove,
+    resync,  ///< Some changes are no longer known: scan the bucket. Later changes follow.
+  };
+
+  Kind kind = Kind::put;
+  std::string key{};
+  std::string etag{};
+  std::string context{};
+};
+
+/// Long-polls from its cursor, so it resumes on any node. One thread at a time.
+class Watch {
+ public:
+  /// The next event, or nothing if none comes within about `wait`. Fails with watch_ended if the
+  /// bucket is dropped, and with cursor_too_old. After any other failure, another call resumes.
+  [[nodiscard]] Outcome<std::optional<Event>> next(std::chrono::milliseconds wait);
+
+  /// A watch from this position delivers every event that next() has not yet returned. It may
+  /// repeat some that arrived in the same response.
+  const std::string& cursor() const { return events_.empty() ? after_events_ : before_events_; }
+
+ private:
+  friend class Bucket;
+
+  Watch(std::shared_ptr<Transport> transport, std::string target, std::string since)
+      : transport_(std::move(transport)),
+        target_(std::move(target)),
+        after_events_(std::move(since)) {}
+
+  Outcome<void> poll(std::chrono::milliseconds wait);
+
+  std::shared_ptr<Transport> transport_;
+  std::string target_;
+  std::deque<Event> events_;
+  std::string before_events_;
+  std::string after_events_;
+  std::string ended_;  // the reason, once the server has ended the watch
+};
+
+}  // namespace ouro::sdk

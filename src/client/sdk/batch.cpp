@@ -1,0 +1,127 @@
+#include "client/sdk/batch.hpp"
+
+#include "client/sdk/json_codec.hpp"
+#include "client/sdk/transport.hpp"
+
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+namespace ouro::sdk {
+namespace {
+
+constexpr std::size_t chunk_operations_max = 1000;
+constexpr std::size_t chunk_bytes_max = 4 << 20;
+
+/// An operation that has no final outcome yet.
+struct PendingOperation {
+  Outcome<OperationResult>* outcome = nullptr;
+  std::string json{};
+  std::string idempotency_key{};  ///< Empty for a get.
+  bool indeterminate = false;
+
+  /// Records the failure of an attempt, which never hides an earlier indeterminate one.
+  void fail(Failure failure) {
+    indeterminate = indeterminate || (!idempotency_key.empty() && failure.outcome_unknown());
+    failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
+    failure.idempotency_key = indeterminate ? idempotency_key : std::string();
+    *outcome = std::move(failure);
+  }
+};
+
+/// Operations on distinct keys, so that retrying some of them reorders nothing.
+struct BatchChunk {
+  std::vector<PendingOperation> pending{};
+  std::set<std::string_view> keys{};
+  std::size_t bytes = 0;
+
+  bool has_room(std::string_view key, std::size_t size) const {
+    return pending.empty() || (pending.size() < chunk_operations_max &&
+                               bytes + size <= chunk_bytes_max && !keys.contains(key));
+  }
+};
+
+Outcome<std::vector<BatchItemResult>> send_chunk(Transport& transport,
+                                                 std::vector<PendingOperation>& pending) {
+  Request request{.method = "POST",
+                  .target = "/v1/batch",
+                  .headers = {{"Content-Type", "application/json"}},
+                  .body = "{\"ops\":[",
+                  .writes = true,
+                  .hold = transport.options().attempt_timeout,  // for the node's batch queue
+                  .sends_timeout = false};
+  for (const PendingOperation& each : pending) request.body.append(each.json).append(",");
+  request.body.back() = ']';
+  request.body += '}';
+  const Outcome<Response> response = transport.send(request);
+  if (!response) return response.error();
+  if (response->after_indeterminate)
+    for (PendingOperation& each : pending)
+      each.indeterminate = each.indeterminate || !each.idempotency_key.empty();
+  Outcome<std::vector<BatchItemResult>> items = decode_batch_results(response->body);
+  if (items && items->size() == pending.size()) return items;
+  return Failure{Failure::Kind::outcome_unknown, "bad_response",
+                 "the response does not have one result per operation"};
+}
+
+/// Gives every operation its outcome. Returns the failure if a request failed as a whole.
+std::optional<Failure> run_chunk(Transport& transport, std::vector<PendingOperation> pending) {
+  const TimePoint deadline = std::chrono::steady_clock::now() + transport.options().timeout;
+  for (unsigned round = 1; !pending.empty(); ++round) {
+    Outcome<std::vector<BatchItemResult>> items = send_chunk(transport, pending);
+    if (!items) {
+      for (PendingOperation& each : pending) each.fail(items.error());
+      return items.error();
+    }
+    std::vector<PendingOperation> again;
+    for (std::size_t i = 0; i < pending.size(); ++i) {
+      BatchItemResult& item = (*items)[i];
+      if (!item.error) {
+        *pending[i].outcome = std::move(item.result);
+        continue;
+      }
+      FailedAttempt failed = classify(*item.error);
+      pending[i].fail(std::move(failed.failure));
+      if (failed.retry == FailedAttempt::Retry::later) again.push_back(std::move(pending[i]));
+    }
+    pending = std::move(again);
+    if (!pending.empty() && !back_off(round, deadline)) break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Outcome<OperationResult>> run_batch(Transport& transport, const std::string& bucket,
+                                                const std::vector<Operation>& operations) {
+  std::vector<Outcome<OperationResult>> outcomes(operations.size());
+  const std::string stem = new_idempotency_key() + ".";
+  BatchChunk chunk;
+  std::optional<Failure> stopped;
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    const Operation& operation = operations[i];
+    const std::string& own_key = operation.options.idempotency_key;
+    PendingOperation next{&outcomes[i], {}, own_key, !own_key.empty()};
+    if (own_key.empty() && operation.kind != Operation::Kind::get)
+      next.idempotency_key = stem + std::to_string(i);
+    Outcome<std::string> json = encode_batch_operation(bucket, operation, next.idempotency_key);
+    if (json && !chunk.has_room(operation.key, json->size()))
+      stopped = run_chunk(transport, std::exchange(chunk, {}).pending);
+    if (!json) {
+      next.fail(json.error());
+    } else if (stopped) {
+      next.fail({Failure::Kind::not_applied, stopped->code,
+                 "not sent, because an earlier request failed: " + stopped->message});
+    } else {
+      chunk.keys.insert(operation.key);
+      chunk.bytes += json->size();
+      next.json = *std::move(json);
+      chunk.pending.push_back(std::move(next));
+    }
+  }
+  run_chunk(transport, std::move(chunk.pending));
+  return outcomes;
+}
+
+}  // namespace ouro::sdk

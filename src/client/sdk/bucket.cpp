@@ -1,0 +1,218 @@
+#include <ouro/sdk/bucket.hpp>
+
+#include "client/sdk/batch.hpp"
+#include "client/sdk/json_codec.hpp"
+#include "client/sdk/lease.hpp"
+#include "client/sdk/target.hpp"
+#include "client/sdk/transport.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace ouro::sdk {
+namespace {
+
+constexpr std::string_view meta_header = "ouro-meta-";
+
+std::string etag_of(const Response& response) {
+  std::string_view etag = response.field("ETag");
+  if (etag.starts_with("W/")) etag.remove_prefix(2);  // a proxy has compressed the value
+  return std::string(etag.size() >= 2 ? etag.substr(1, etag.size() - 2) : etag);
+}
+
+Metadata metadata_of(const Response& response) {
+  Metadata meta;
+  for (const auto& [header, value] : response.fields) {
+    std::string lowered = header;
+    for (char& c : lowered) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    if (lowered.starts_with(meta_header)) meta.emplace(lowered.substr(meta_header.size()), value);
+  }
+  return meta;
+}
+
+Request write_request(std::string method, std::string target, const WriteOptions& options,
+                      const std::string& fence) {
+  Request request{.method = std::move(method), .target = std::move(target)};
+  request.make_idempotent(options.idempotency_key);
+  add_parameter(request.target, "consistency", options.consistency);
+  add_parameter(request.target, "durability", options.durability);
+  const auto set = [&request](const char* header, const std::string& value) {
+    if (!value.empty()) request.headers.emplace_back(header, value);
+  };
+  set("Content-Type", options.content_type);
+  set("Ouro-Context", options.context);
+  set("Ouro-Lease", options.lease);
+  set("If-Fence", fence);
+  if (!options.if_match.empty())
+    set("If-Match", options.if_match == "*" ? "*" : '"' + options.if_match + '"');
+  if (options.if_absent) set("If-None-Match", "*");
+  if (options.ttl) set("Ouro-TTL", std::to_string(options.ttl->count()));
+  for (const auto& [meta_name, value] : options.meta)
+    request.headers.emplace_back(std::string(meta_header) + meta_name, value);
+  return request;
+}
+
+/// The failure of a write whose response reported success but cannot be decoded.
+Failure undecodable(const Request& request, std::string message) {
+  return {Failure::Kind::outcome_unknown, "bad_response", std::move(message), 0,
+          request.idempotency_key};
+}
+
+/// Writes `change` on the condition, or with the context, of `entry`.
+Outcome<Entry> apply_change(const Bucket& bucket, std::string_view key, const Entry& entry,
+                            Change change, WriteOptions options) {
+  if (!entry.context.empty())
+    options.context = entry.context;
+  else if (entry.exists())
+    options.if_match = entry.values.front().etag;
+  else
+    options.if_absent = true;
+  if (change.kind == Change::Kind::remove) {
+    options.lease.clear();
+    const Outcome<void> removed = bucket.remove(key, options);
+    if (!removed) return removed.error();
+    return Entry();
+  }
+  if (entry.exists()) {
+    if (options.content_type.empty()) options.content_type = entry.values.front().content_type;
+    if (options.meta.empty()) options.meta = entry.values.front().meta;
+  }
+  const Outcome<Written> written = bucket.put(key, change.data, options);
+  if (!written) return written.error();
+  return Entry{{{std::move(change.data), options.content_type, written->etag, options.meta}},
+               written->context};
+}
+
+}  // namespace
+
+Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) const {
+  Request request{.target = key_path("kv", name_, key), .accepted_code = "not_found"};
+  add_parameter(request.target, "consistency", options.consistency);
+  Outcome<Response> response = transport_->send(request);
+  if (!response) return response.error();
+  if (response->status == 300) return decode_siblings(response->body);
+  Entry entry{{}, std::string(response->field("Ouro-Context"))};
+  if (response->status != 404)
+    entry.values.push_back({std::move(response->body), std::string(response->field("Content-Type")),
+                            etag_of(*response), metadata_of(*response)});
+  return entry;
+}
+
+Outcome<Written> Bucket::put(std::string_view key, std::string value,
+                             const WriteOptions& options) const {
+  Request request = write_request("PUT", key_path("kv", name_, key), options, fence_header());
+  request.body = std::move(value);
+  const Outcome<Response> response = transport_->send(request);
+  if (!response) return noted(response.error());
+  return Written{etag_of(*response), std::string(response->field("Ouro-Context"))};
+}
+
+Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options) const {
+  Request request = write_request("DELETE", key_path("kv", name_, key), options, fence_header());
+  request.accepted_code = "not_found";
+  const Outcome<Response> response = transport_->send(request);
+  if (!response) return noted(response.error());
+  return {};
+}
+
+Outcome<std::int64_t> Bucket::add(std::string_view key, std::int64_t amount,
+                                  const WriteOptions& options) const {
+  Request request = write_request("POST", key_path("kv", name_, key), options, fence_header());
+  add_parameter(request.target, "add", std::to_string(amount));
+  const Outcome<Response> response = transport_->send(request);
+  if (!response) return noted(response.error());
+  std::int64_t sum = 0;
+  const char* const last = response->body.data() + response->body.size();
+  const auto [end, error] = std::from_chars(response->body.data(), last, sum);
+  if (error != std::errc() || end != last) return undecodable(request, "the sum is not a number");
+  return sum;
+}
+
+Outcome<Entry> Bucket::update(std::string_view key,
+                              const std::function<Change(const Entry&)>& function,
+                              const WriteOptions& options) const {
+  if (!options.context.empty() || !options.if_match.empty() || options.if_absent ||
+      !options.idempotency_key.empty())
+    return invalid_call("update sets the context, the condition and the idempotency key itself");
+  const TimePoint deadline = std::chrono::steady_clock::now() + transport_->options().timeout;
+  bool indeterminate = false;
+  for (unsigned conflicts = 1;; ++conflicts) {
+    Outcome<Entry> state = get(key, {options.consistency});
+    if (state) {
+      Change change = function(*state);
+      if (change.kind == Change::Kind::keep) return state;
+      state = apply_change(*this, key, *state, std::move(change), options);
+      if (state) return state;
+    }
+    Failure failure = state.error();
+    indeterminate = indeterminate || failure.outcome_unknown();
+    // A strong bucket records a failed condition under the idempotency key, so it is the outcome of
+    // every attempt of that write, and running `function` again cannot apply it twice.
+    const bool conflict = failure.code == "precondition_failed" ||
+                          (failure.code == "too_many_siblings" && !failure.outcome_unknown());
+    if (conflict && back_off(conflicts, deadline)) continue;
+    if (indeterminate) failure.kind = Failure::Kind::outcome_unknown;
+    return failure;
+  }
+}
+
+std::vector<Outcome<OperationResult>> Bucket::batch(
+    const std::vector<Operation>& operations) const {
+  if (!fence_.lease) return run_batch(*transport_, name_, operations);
+  std::vector<Outcome<OperationResult>> rejected(
+      operations.size(), invalid_call("a batch cannot be fenced: use a transaction"));
+  return rejected;
+}
+
+Outcome<TransactionResult> Bucket::transact(const Transaction& transaction) const {
+  Outcome<std::string> body = encode_transaction(transaction, fence_.lock, fence_.token);
+  if (!body) return body.error();
+  Request request{.method = "POST",
+                  .target = bucket_path("txn", name_),
+                  .headers = {{"Content-Type", "application/json"}},
+                  .body = *std::move(body)};
+  const auto only_reads = [](const std::vector<Operation>& branch) {
+    return std::ranges::all_of(
+        branch, [](const Operation& each) { return each.kind == Operation::Kind::get; });
+  };
+  if (!only_reads(transaction.then) || !only_reads(transaction.otherwise))
+    request.make_idempotent(transaction.idempotency_key);
+  const Outcome<Response> response = transport_->send(request);
+  if (!response) return noted(response.error());
+  Outcome<TransactionResult> result = decode_transaction_result(response->body);
+  if (!result && request.writes) return undecodable(request, result.error().message);
+  return result;
+}
+
+Scan Bucket::scan(const ScanOptions& options) const {
+  std::string target = bucket_path("kv", name_);
+  add_parameter(target, "limit", std::to_string(options.page_size));
+  add_parameter(target, "prefix", options.prefix);
+  add_parameter(target, "start", options.start);
+  add_parameter(target, "end", options.end);
+  add_parameter(target, "consistency", options.consistency);
+  if (options.values) add_parameter(target, "values", "1");
+  if (options.reverse) add_parameter(target, "reverse", "1");
+  if (options.snapshot) add_parameter(target, "snapshot", "1");
+  return {transport_, std::move(target)};
+}
+
+Outcome<Watch> Bucket::watch(const WatchOptions& options) const {
+  std::string target = bucket_path("watch", name_) + "?feed=longpoll";
+  add_parameter(target, "prefix", options.prefix);
+  Watch started(transport_, std::move(target), options.since);
+  // Turns "now" into a cursor before the caller goes on.
+  if (const Outcome<void> polled = started.poll(Milliseconds(1)); !polled) return polled.error();
+  return started;
+}
+
+std::string Bucket::fence_header() const {
+  return fence_.lease ? "lock=" + fence_.lock + ";token=" + fence_.token : std::string();
+}
+
+Failure Bucket::noted(Failure failure) const {
+  if (fence_.lease && failure.code == "fenced") fence_.lease->abandon();
+  return failure;
+}
+
+}  // namespace ouro::sdk

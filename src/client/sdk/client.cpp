@@ -1,0 +1,33 @@
+#include <ouro/sdk/client.hpp>
+
+#include "client/sdk/transport.hpp"
+
+namespace ouro::sdk {
+
+Outcome<Client> Client::open(const ClientOptions& options) {
+  if (options.timeout <= Milliseconds() || options.timeout > std::chrono::hours(24))
+    return invalid_call("timeout must be positive and at most one day");
+  if (options.attempt_timeout <= Milliseconds() ||
+      options.attempt_timeout > std::chrono::minutes(1))
+    return invalid_call("attempt_timeout must be positive and at most one minute");
+  if (!options.key_file.empty() && options.cert_file.empty())
+    return invalid_call("key_file needs a cert_file");
+  ClientOptions checked = options;
+  // A token that was read from a file often ends with a newline.
+  checked.token.erase(checked.token.find_last_not_of(" \r\n") + 1);
+  const auto uses_tls = [&checked](std::string_view host) {
+    return !checked.ca_file.empty() || !checked.cert_file.empty() ||
+           (!checked.token.empty() && !is_loopback_host(host));
+  };
+  Result<std::vector<client::Endpoint>> seeds = client::parse_endpoints(options.nodes, uses_tls);
+  if (!seeds) return invalid_call(seeds.error().message);
+  return Client(std::make_shared<Transport>(std::move(checked), *std::move(seeds)));
+}
+
+std::vector<std::string> Client::nodes() const {
+  std::vector<std::string> urls;
+  for (const client::Endpoint& node : transport_->nodes()) urls.push_back(node.url());
+  return urls;
+}
+
+}  // namespace ouro::sdk

@@ -1,0 +1,215 @@
+#include "client/sdk/json_codec.hpp"
+
+#include "base/base64.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+namespace ouro::sdk {
+namespace {
+
+using Json = nlohmann::json;
+
+/// Runs `read` on the parsed body. The JSON library reports a wrong shape by throwing.
+template <class T>
+Outcome<T> decode(std::string_view body, T (*read)(const Json&)) {
+  try {
+    return read(Json::parse(body));
+  } catch (const std::exception& error) {
+    return Failure{Failure::Kind::not_applied, "bad_response",
+                   std::string("cannot decode the response: ") + error.what()};
+  }
+}
+
+Outcome<std::string> encode(const Json& document) {
+  try {
+    return document.dump();
+  } catch (const Json::exception&) {
+    return invalid_call("a bucket name, content type, metadata or option is not valid UTF-8");
+  }
+}
+
+const Json::array_t& array_of(const Json& object, const char* field) {
+  return object.at(field).get_ref<const Json::array_t&>();
+}
+
+std::string text_of(const Json& object, const std::string& field) {
+  const auto found = object.find(field);
+  return found == object.end() || found->is_null() ? std::string() : found->get<std::string>();
+}
+
+/// The bytes in FIELD_base64 or FIELD.
+std::string bytes_of(const Json& object, const std::string& field) {
+  const std::string encoded = text_of(object, field + "_base64");
+  if (encoded.empty()) return text_of(object, field);
+  Result<std::string> bytes = decode_base64(encoded, Base64::standard);
+  if (!bytes) throw std::invalid_argument(bytes.error().message);
+  return *std::move(bytes);
+}
+
+Value read_value(const Json& object) {
+  return {bytes_of(object, "value"), bytes_of(object, "content_type"), text_of(object, "etag"),
+          object.value("meta", Metadata())};
+}
+
+Entry read_siblings(const Json& object) {
+  Entry entry{{}, text_of(object, "context")};
+  for (const Json& value : array_of(object, "values")) entry.values.push_back(read_value(value));
+  return entry;
+}
+
+ErrorDocument read_error(const Json& object) {
+  return {object.at("status").get<unsigned>(), object.at("code").get<std::string>(),
+          text_of(object, "detail"), object.at("retryable").get<bool>(),
+          object.at("indeterminate").get<bool>()};
+}
+
+OperationResult read_result(const Json& object) {
+  OperationResult result{
+      object.at("status").get<unsigned>(), {}, text_of(object, "etag"), text_of(object, "context")};
+  if (result.status == 200) result.values.push_back(read_value(object));
+  if (result.status == 300) result.values = read_siblings(object).values;
+  return result;
+}
+
+Json operation_json(const Operation& operation) {
+  using Kind = Operation::Kind;
+  constexpr std::array verbs{"get", "put", "delete", "add", "append"};
+  Json object;
+  const auto set = [&object](const char* field, const std::string& text) {
+    if (!text.empty()) object[field] = text;
+  };
+  object["op"] = verbs.at(static_cast<std::size_t>(operation.kind));
+  object["key_base64"] = encode_base64(operation.key, Base64::standard);
+  if (operation.kind == Kind::put || operation.kind == Kind::append)
+    object["value_base64"] = encode_base64(operation.value, Base64::standard);
+  if (operation.kind == Kind::add) object["by"] = operation.amount;
+  // Options that the route cannot obey are sent too, so that it rejects them.
+  const WriteOptions& options = operation.options;
+  set("content_type", options.content_type);
+  set("context", options.context);
+  set("consistency", options.consistency);
+  set("durability", options.durability);
+  set("if_match", options.if_match);
+  set("lease", options.lease);
+  set("idempotency_key", options.idempotency_key);
+  if (options.if_absent) object["if_absent"] = true;
+  if (options.ttl) object["ttl"] = options.ttl->count();
+  if (!options.meta.empty()) object["meta"] = options.meta;
+  return object;
+}
+
+Json compare_json(const Compare& compare) {
+  Json object;
+  object["key_base64"] = encode_base64(compare.key, Base64::standard);
+  object["op"] = compare.op;
+  const auto* const text = std::get_if<std::string>(&compare.operand);
+  if (text != nullptr && compare.target == "value")
+    object["value_base64"] = encode_base64(*text, Base64::standard);
+  else
+    std::visit([&](const auto& operand) { object[compare.target] = operand; }, compare.operand);
+  return object;
+}
+
+}  // namespace
+
+Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
+                                            const std::string& idempotency_key) {
+  Json object = operation_json(operation);
+  object["bucket"] = bucket;
+  if (!idempotency_key.empty()) object["idempotency_key"] = idempotency_key;
+  return encode(object);
+}
+
+Outcome<std::string> encode_transaction(const Transaction& transaction, const std::string& lock,
+                                        const std::string& token) {
+  Json object = Json::object();
+  for (const Compare& each : transaction.compare) object["compare"].push_back(compare_json(each));
+  for (const Operation& each : transaction.then) object["then"].push_back(operation_json(each));
+  for (const Operation& each : transaction.otherwise)
+    object["else"].push_back(operation_json(each));
+  if (!lock.empty()) {
+    object["fence"]["lock"] = lock;
+    object["fence"]["token"] = token;
+  }
+  return encode(object);
+}
+
+ErrorDocument decode_error(unsigned status, std::string_view body) {
+  Outcome<ErrorDocument> document = decode(body, read_error);
+  return document ? *std::move(document) : ErrorDocument{status};
+}
+
+Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body) {
+  return decode<std::vector<client::Endpoint>>(body, [](const Json& object) {
+    std::vector<client::Endpoint> members;
+    for (const Json& node : array_of(object, "nodes"))
+      if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
+        members.push_back(parsed->front());
+    return members;
+  });
+}
+
+Outcome<Entry> decode_siblings(std::string_view body) { return decode(body, read_siblings); }
+
+Outcome<ScanPage> decode_scan_page(std::string_view body) {
+  return decode<ScanPage>(body, [](const Json& object) {
+    ScanPage page{{}, object.at("more").get<bool>(), {}, text_of(object, "since")};
+    if (page.more) page.cursor = object.at("cursor").get<std::string>();
+    for (const Json& item : array_of(object, "items"))
+      page.items.push_back({bytes_of(item, "key"), read_value(item),
+                            item.value("size", std::uint64_t{0}),
+                            item.value("siblings", std::uint64_t{1})});
+    return page;
+  });
+}
+
+Outcome<WatchPage> decode_watch_page(std::string_view body) {
+  return decode<WatchPage>(body, [](const Json& object) {
+    WatchPage page{{}, object.at("cursor").get<std::string>(), text_of(object, "ended")};
+    for (const Json& event : array_of(object, "events"))
+      page.events.push_back(
+          {text_of(event, "event") == "delete" ? Event::Kind::remove : Event::Kind::put,
+           bytes_of(event, "key"), text_of(event, "etag"), text_of(event, "context")});
+    if (object.value("resync", false)) page.events.push_back({Event::Kind::resync});
+    return page;
+  });
+}
+
+Outcome<std::vector<BatchItemResult>> decode_batch_results(std::string_view body) {
+  return decode<std::vector<BatchItemResult>>(body, [](const Json& object) {
+    std::vector<BatchItemResult> items;
+    for (const Json& each : array_of(object, "results")) {
+      BatchItemResult& item = items.emplace_back(BatchItemResult{read_result(each)});
+      if (item.result.status > 300 && text_of(each, "code") != "not_found")
+        item.error = read_error(each);
+    }
+    return items;
+  });
+}
+
+Outcome<TransactionResult> decode_transaction_result(std::string_view body) {
+  return decode<TransactionResult>(body, [](const Json& object) {
+    TransactionResult result{object.at("succeeded").get<bool>()};
+    for (const Json& each : array_of(object, "compared"))
+      result.compared.push_back(each.get<bool>());
+    for (const Json& each : array_of(object, "results"))
+      result.results.push_back(read_result(each));
+    return result;
+  });
+}
+
+Outcome<std::string> decode_id(std::string_view body, const char* field) {
+  const Json object = Json::parse(body, nullptr, false);
+  if (const auto found = object.find(field); found != object.end() && found->is_string()) {
+    std::string id = found->get<std::string>();
+    if (!id.empty() && id.find_first_not_of("0123456789abcdef") == id.npos) return id;
+  }
+  return Failure{Failure::Kind::not_applied, "bad_response",
+                 std::string("the response has no valid field \"") + field + "\""};
+}
+
+}  // namespace ouro::sdk

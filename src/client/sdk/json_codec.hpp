@@ -1,0 +1,55 @@
+// The JSON bodies of the REST API. Encoders fail with invalid_argument if a name or metadata is not
+// UTF-8, and decoders with bad_response.
+#pragma once
+
+#include "client/endpoint.hpp"
+#include "client/sdk/retry.hpp"
+
+#include <ouro/sdk/operation.hpp>
+#include <ouro/sdk/scan.hpp>
+#include <ouro/sdk/watch.hpp>
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::sdk {
+
+struct ScanPage {
+  std::deque<Item> items{};
+  bool more = false;
+  std::string cursor{};
+  std::string since{};
+};
+
+struct WatchPage {
+  std::deque<Event> events{};
+  std::string cursor{};
+  std::string ended{};
+};
+
+struct BatchItemResult {
+  OperationResult result{};
+  std::optional<ErrorDocument> error{};
+};
+
+/// One element of a batch's "ops".
+Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
+                                            const std::string& idempotency_key);
+/// An empty `lock` means no fence.
+Outcome<std::string> encode_transaction(const Transaction& transaction, const std::string& lock,
+                                        const std::string& token);
+
+ErrorDocument decode_error(unsigned status, std::string_view body);
+Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body);
+Outcome<Entry> decode_siblings(std::string_view body);
+Outcome<ScanPage> decode_scan_page(std::string_view body);
+Outcome<WatchPage> decode_watch_page(std::string_view body);
+Outcome<std::vector<BatchItemResult>> decode_batch_results(std::string_view body);
+Outcome<TransactionResult> decode_transaction_result(std::string_view body);
+/// The hexadecimal "lease" or "token" of a response.
+Outcome<std::string> decode_id(std::string_view body, const char* field);
+
+}  // namespace ouro::sdk

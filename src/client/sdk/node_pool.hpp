@@ -1,0 +1,54 @@
+// The nodes that a client knows, the one that it uses, and its idle connections.
+#pragma once
+
+#include "client/endpoint.hpp"
+#include "client/sdk/retry.hpp"
+#include "net/http/http_client.hpp"
+
+#include <cstddef>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::sdk {
+
+bool is_loopback_host(std::string_view host);
+
+/// Requests stay with one node until it fails, and then move to the next. Thread-safe.
+class NodePool {
+ public:
+  /// `seeds` is not empty. Its first node is used first.
+  explicit NodePool(std::vector<client::Endpoint> seeds);
+
+  /// The node in use, or the next one whose URL is not in `excluded`.
+  std::optional<client::Endpoint> pick(const std::set<std::string>& excluded) const;
+  void report_failure(const client::Endpoint& node);
+  std::vector<client::Endpoint> nodes() const;
+
+  /// Replaces the discovered nodes with the `members` that `source` named. Drops those that would
+  /// downgrade TLS, and the loopback addresses of another machine.
+  void set_members(const client::Endpoint& source, const std::vector<client::Endpoint>& members);
+  /// True for one caller per `interval`.
+  bool claim_discovery(TimePoint now, Milliseconds interval);
+  void schedule_discovery(TimePoint when);
+
+  /// An idle connection or a new one. No request ever waits for another's connection.
+  net::HttpClient take_connection(const client::Endpoint& node);
+  void return_connection(const client::Endpoint& node, net::HttpClient connection);
+
+ private:
+  static constexpr std::size_t idle_per_node_max = 32;
+
+  const std::size_t seed_count_;
+  mutable std::mutex mutex_;             // guards everything below
+  std::vector<client::Endpoint> nodes_;  // the seeds, then the discovered nodes
+  std::size_t current_ = 0;
+  TimePoint next_discovery_{};
+  std::map<std::string, std::vector<net::HttpClient>> idle_;  // by URL
+};
+
+}  // namespace ouro::sdk

@@ -1,0 +1,47 @@
+// The retry policy: what a failed attempt means, and how long to pause before the next one.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <ouro/sdk/outcome.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace ouro::sdk {
+
+using Milliseconds = std::chrono::milliseconds;
+using TimePoint = std::chrono::steady_clock::time_point;
+
+/// An error document of the REST API. `code` is empty if the response was none, as from a proxy.
+struct ErrorDocument {
+  unsigned status = 0;
+  std::string code{};
+  std::string detail{};
+  bool retryable = false;
+  bool indeterminate = false;
+};
+
+struct FailedAttempt {
+  enum class Retry : std::uint8_t {
+    never,
+    elsewhere,  ///< This node will keep refusing, but another one may not.
+    later,
+  };
+
+  Failure failure{};  ///< Its kind is that of this attempt alone, taken as a write.
+  Retry retry = Retry::never;
+};
+
+FailedAttempt classify(const ErrorDocument& document);
+/// For an error of net::HttpClient.
+FailedAttempt classify(const Error& error);
+
+/// The upper bound of the pause after `failures` failures in a row: 20 ms, doubling up to 1 s.
+Milliseconds backoff_limit(unsigned failures);
+
+/// A failure that the client finds before it sends anything.
+Failure invalid_call(std::string message);
+
+}  // namespace ouro::sdk

@@ -1,0 +1,146 @@
+#include "client/sdk/transport.hpp"
+
+#include "base/base64.hpp"
+#include "client/sdk/json_codec.hpp"
+#include "client/sdk/target.hpp"
+#include "net/os/system_random.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <set>
+#include <thread>
+
+namespace ouro::sdk {
+namespace {
+
+constexpr Milliseconds discovery_interval = std::chrono::seconds(60);
+constexpr Milliseconds discovery_retry_interval = std::chrono::seconds(5);
+constexpr Milliseconds discovery_timeout = std::chrono::seconds(2);
+constexpr Milliseconds attempt_timeout_min{100};
+// A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
+constexpr std::uint64_t response_size_max = std::uint64_t{512} << 20;
+
+/// Spreads clients over the nodes.
+std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes) {
+  net::SystemRandom random;
+  for (std::size_t i = nodes.size(); i > 1; --i) std::swap(nodes[i - 1], nodes[random.below(i)]);
+  return nodes;
+}
+
+Milliseconds retry_after(const net::HttpClientResponse& response) {
+  const std::string_view text = response.field("Retry-After");
+  unsigned seconds = 0;
+  if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), seconds);
+  return std::chrono::seconds(seconds);
+}
+
+/// Why the attempt failed, or nothing if its response is the result of the call.
+std::optional<FailedAttempt> failure_of_attempt(const Result<net::HttpClientResponse>& response,
+                                                const Request& request) {
+  if (!response) return classify(response.error());
+  if (response->status >= 200 && response->status <= 300) return std::nullopt;
+  const ErrorDocument document = decode_error(response->status, response->body);
+  if (!document.code.empty() && document.code == request.accepted_code) return std::nullopt;
+  return classify(document);
+}
+
+}  // namespace
+
+void Request::make_idempotent(const std::string& key) {
+  writes = true;
+  sent_before = !key.empty();
+  idempotency_key = sent_before ? key : new_idempotency_key();
+}
+
+std::string new_idempotency_key() {
+  net::SystemRandom random;  // not kept: after fork(), both processes would draw the same keys
+  const std::array<std::uint64_t, 2> bits{random.next(), random.next()};
+  return encode_base64({reinterpret_cast<const char*>(bits.data()), sizeof bits}, Base64::url);
+}
+
+bool back_off(unsigned failures, TimePoint deadline, Milliseconds least) {
+  const auto limit = static_cast<std::uint64_t>(backoff_limit(failures).count());
+  const Milliseconds pause = least + Milliseconds(net::SystemRandom().below(limit));
+  if (std::chrono::steady_clock::now() + pause >= deadline) return false;
+  std::this_thread::sleep_for(pause);
+  return true;
+}
+
+Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
+    : options_(std::move(options)), pool_(shuffled(std::move(seeds))) {}
+
+Outcome<Response> Transport::send(const Request& request) {
+  const TimePoint deadline =
+      std::chrono::steady_clock::now() + request.timeout.value_or(options_.timeout) + request.hold;
+  const Milliseconds attempt_timeout = request.attempt_timeout.value_or(options_.attempt_timeout);
+  bool indeterminate = request.sent_before;
+  std::set<std::string> excluded;
+  Failure last;
+  unsigned failures = 0;
+  while (const std::optional<client::Endpoint> node = pool_.pick(excluded)) {
+    const TimePoint sent = std::chrono::steady_clock::now();
+    const auto left = std::chrono::ceil<Milliseconds>(deadline - sent);
+    Result<net::HttpClientResponse> response =
+        attempt(*node, request, std::min(attempt_timeout, std::max(left, attempt_timeout_min)));
+    std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
+    if (!failed || failed->retry == FailedAttempt::Retry::never) {
+      if (response && options_.discover && !request.timeout) discover(*node);
+      if (!failed) return Response{*std::move(response), sent, indeterminate};
+    }
+    indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
+    last = std::move(failed->failure);
+    if (failed->retry == FailedAttempt::Retry::never) break;
+    pool_.report_failure(*node);
+    if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
+    // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
+    // evaded that way.
+    const bool waits = response && (response->status == 429 || failures + 1 >= nodes().size());
+    if (!back_off(++failures, deadline, waits ? retry_after(*response) : Milliseconds())) break;
+  }
+  last.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
+  if (indeterminate) last.idempotency_key = request.idempotency_key;
+  return last;
+}
+
+Result<net::HttpClientResponse> Transport::attempt(const client::Endpoint& node,
+                                                   const Request& request, Milliseconds timeout) {
+  net::HttpClientRequest http;
+  http.method = request.method;
+  http.host = node.host;
+  http.port = node.port;
+  http.target = request.target;
+  // The node's deadline passes first, so that its response says what is known.
+  if (request.sends_timeout)
+    add_parameter(http.target, "timeout", std::to_string(timeout.count() - timeout.count() / 5));
+  http.fields = request.headers;
+  if (!request.idempotency_key.empty())
+    http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
+  if (!options_.token.empty())
+    http.fields.emplace_back("Authorization", "Bearer " + options_.token);
+  http.body = request.body;
+  http.timeout = timeout + request.hold;
+  http.response_body_max = response_size_max;
+  if (node.tls)
+    http.tls = net::HttpClientTls{options_.ca_file, options_.cert_file, options_.key_file};
+  net::HttpClient connection = pool_.take_connection(node);
+  Result<net::HttpClientResponse> response = connection.send(http);
+  if (response) pool_.return_connection(node, std::move(connection));
+  return response;
+}
+
+void Transport::discover(const client::Endpoint& source) {
+  const TimePoint now = std::chrono::steady_clock::now();
+  if (!pool_.claim_discovery(now, discovery_retry_interval)) return;
+  const Request request{.target = "/v1/ring", .sends_timeout = false};
+  const Result<net::HttpClientResponse> response =
+      attempt(source, request, std::min(discovery_timeout, options_.attempt_timeout));
+  if (!response || response->status != 200) return;
+  const Outcome<std::vector<client::Endpoint>> members = decode_members(response->body);
+  if (!members) return;
+  pool_.set_members(source, shuffled(*members));
+  pool_.schedule_discovery(now + discovery_interval);
+}
+
+}  // namespace ouro::sdk

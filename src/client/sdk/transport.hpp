@@ -1,0 +1,74 @@
+// Sends a request to the cluster: retries, failover and node discovery.
+#pragma once
+
+#include "client/sdk/node_pool.hpp"
+#include "client/sdk/retry.hpp"
+#include "net/http/http_client.hpp"
+
+#include <ouro/sdk/client.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ouro::sdk {
+
+/// A request that is safe to repeat.
+struct Request {
+  std::string method = "GET";
+  std::string target{};
+  std::vector<std::pair<std::string, std::string>> headers{};
+  std::string body{};
+
+  bool writes = false;
+  std::string idempotency_key{};
+  bool sent_before = false;  ///< An attempt outside this call may have been applied.
+  /// An error code that is a regular response to this request, such as not_found.
+  std::string_view accepted_code{};
+  /// How long the node may hold the request besides its timeout, as for a long poll.
+  Milliseconds hold{};
+  bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
+  /// Replace the client's two timeouts. Such a request is urgent and never waits for discovery.
+  std::optional<Milliseconds> timeout{};
+  std::optional<Milliseconds> attempt_timeout{};
+
+  /// Makes this a write under `key`, or under a new key if that is empty.
+  void make_idempotent(const std::string& key);
+};
+
+struct Response : net::HttpClientResponse {
+  TimePoint sent{};                  ///< When the successful attempt began.
+  bool after_indeterminate = false;  ///< An earlier attempt may have been applied as well.
+};
+
+/// 128 random bits as text.
+std::string new_idempotency_key();
+
+/// Sleeps for a random time up to backoff_limit(failures), plus `least`. Returns false at once if
+/// that would pass the deadline.
+bool back_off(unsigned failures, TimePoint deadline, Milliseconds least = {});
+
+/// Shared by a Client and all that it hands out. Thread-safe.
+class Transport {
+ public:
+  Transport(ClientOptions options, std::vector<client::Endpoint> seeds);
+
+  /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
+  /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
+  Outcome<Response> send(const Request& request);
+
+  const ClientOptions& options() const { return options_; }
+  std::vector<client::Endpoint> nodes() const { return pool_.nodes(); }
+
+ private:
+  Result<net::HttpClientResponse> attempt(const client::Endpoint& node, const Request& request,
+                                          Milliseconds timeout);
+  void discover(const client::Endpoint& source);
+
+  const ClientOptions options_;
+  NodePool pool_;
+};
+
+}  // namespace ouro::sdk

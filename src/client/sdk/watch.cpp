@@ -1,0 +1,51 @@
+#include <ouro/sdk/watch.hpp>
+
+#include "client/sdk/json_codec.hpp"
+#include "client/sdk/target.hpp"
+#include "client/sdk/transport.hpp"
+
+#include <algorithm>
+
+namespace ouro::sdk {
+namespace {
+
+// A shorter poll may end before the node has heard from the replicas.
+constexpr Milliseconds poll_time_min{100};
+// Bounds the time that it takes to notice a node that hangs.
+constexpr Milliseconds poll_time_max = std::chrono::seconds(10);
+
+}  // namespace
+
+Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
+  const TimePoint start = std::chrono::steady_clock::now();
+  wait = std::max(wait, Milliseconds());
+  Milliseconds left = wait;
+  while (events_.empty() && ended_.empty()) {
+    const Outcome<void> polled = poll(std::clamp(left, poll_time_min, poll_time_max));
+    if (!polled) return polled.error();
+    left = wait - std::chrono::ceil<Milliseconds>(std::chrono::steady_clock::now() - start);
+    if (left <= Milliseconds()) break;
+  }
+  if (events_.empty() && !ended_.empty())
+    return Failure{Failure::Kind::not_applied, "watch_ended", ended_};
+  if (events_.empty()) return std::optional<Event>();
+  std::optional<Event> event = std::move(events_.front());
+  events_.pop_front();
+  return event;
+}
+
+Outcome<void> Watch::poll(Milliseconds wait) {
+  Request request{.target = target_, .hold = wait, .sends_timeout = false};
+  add_parameter(request.target, "timeout", std::to_string(wait.count()));
+  add_parameter(request.target, "since", after_events_);
+  const Outcome<Response> response = transport_->send(request);
+  if (!response) return response.error();
+  Outcome<WatchPage> page = decode_watch_page(response->body);
+  if (!page) return page.error();
+  events_ = std::move(page->events);
+  before_events_ = std::exchange(after_events_, std::move(page->cursor));
+  ended_ = std::move(page->ended);
+  return {};
+}
+
+}  // namespace ouro::sdk

@@ -109,7 +109,7 @@ paths:
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
         - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value." }
-      requestBody: { required: true, content: { "*/*": {} }, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
+      requestBody: { required: true, content: &bytes { "*/*": { example: hello } }, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
       responses:
         "200": { $ref: "#/components/responses/Value" }
         "201": { description: The key did not exist., headers: *answer, content: { "*/*": {} } }
@@ -180,7 +180,9 @@ paths:
         "200":
           description: A page of keys. With application/x-ndjson, one item per line to the end of the range. If a limit ends the stream earlier, the last line has "more" and the cursor. If a later page fails, the last line has "problem" (code, detail, retryable, cursor), and the body is cut off.
           content:
-            application/json: { schema: { $ref: "#/components/schemas/Listing" } }
+            application/json:
+              schema: { $ref: "#/components/schemas/Listing" }
+              example: { items: [{ key: ann, etag: 9f2c41d07be35a68, size: 5, content_type: text/plain, last_modified: "2026-01-05T10:00:02.000Z" }], more: false, scan: cluster, order: key }
             application/x-ndjson: { schema: { type: string } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -200,11 +202,11 @@ paths:
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" } }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
-      requestBody: { required: true, content: { "*/*": {} } }
+      requestBody: { required: true, content: *bytes }
       responses:
         "201":
           description: Written.
-          headers: { Location: { required: true, schema: { type: string, pattern: "/v1/kv/" }, description: "An absolute path; for HTTP/1.0 without X-Forwarded-Prefix, a relative reference." } }
+          headers: { Location: { required: true, schema: { type: string, pattern: "/v1/kv/" }, example: /v1/kv/users/0192f3a4-7c1e-7b52-9d04-5e6f7a8b9c0d, description: "An absolute path; for HTTP/1.0 without X-Forwarded-Prefix, a relative reference." } }
           content: { "*/*": {} }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -219,9 +221,19 @@ paths:
         code batch_full. Request those keys again.
       parameters:
         - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
-      requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/Batch" } } } }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Batch" }
+            example: { ops: [{ op: put, bucket: users, key: bob, value: hello }, { op: get, bucket: users, key: bob }] }
       responses:
-        "200": { description: One result per operation in request order., content: { application/json: { schema: { $ref: "#/components/schemas/BatchResults" } } } }
+        "200":
+          description: One result per operation in request order.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/BatchResults" }
+              example: { results: [{ status: 201, etag: 41b7e0c95d2f8a13, context: AQEDc2VlbgI }, { status: 200, etag: 41b7e0c95d2f8a13, context: AQEDc2VlbgI, value: hello }] }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -238,15 +250,26 @@ paths:
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
-        - { name: feed, in: query, schema: { enum: [sse, longpoll] } }
-        - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
+        - { name: feed, in: query, schema: { enum: [sse, longpoll] }, example: longpoll }
+        - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, example: "500", description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
           description: An event stream, or a single response with feed=longpoll.
           content:
-            text/event-stream: { schema: { type: string } }
-            application/json: { schema: { type: object, additionalProperties: true } }
+            text/event-stream: { schema: { type: string }, example: "event: put\ndata: {\"key\":\"ann\",\"etag\":\"9f2c41d07be35a68\",\"context\":\"AQEDc2VlbgI\"}\n\n" }
+            application/json:
+              schema:
+                type: object
+                required: [events, resync, cursor]
+                properties:
+                  events:
+                    type: array
+                    items: { type: object, required: [event], properties: { event: { enum: [put, delete] }, key: { type: string }, key_base64: { type: string }, etag: { type: string }, siblings: { type: integer }, context: { type: string } } }
+                  resync: { type: boolean, description: "Some changes are no longer known; scan the bucket." }
+                  ended: { type: string, description: Why no more events follow. }
+                  cursor: { type: string, description: The since of the next request. }
+              example: { events: [{ event: put, key: ann, etag: 9f2c41d07be35a68, context: AQEDc2VlbgI }], resync: false, cursor: AgABbm93 }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -1025,8 +1048,8 @@ components:
     token: { type: http, scheme: bearer, description: A token from POST /v1/auth/tokens. }
     certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
-    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
+    bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, example: users, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
+    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, example: ann, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
     r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
     w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }
@@ -1046,7 +1069,10 @@ components:
     Problem:
       description: An error.
       headers: { X-Request-Id: { required: true, schema: { type: string } }, traceresponse: *trace }
-      content: { application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } } }
+      content:
+        application/problem+json:
+          schema: { $ref: "#/components/schemas/Problem" }
+          example: { type: "urn:ouro:problem:timeout", title: Gateway Timeout, status: 504, code: timeout, detail: 1 of 2 required replicas responded in time, retryable: true, indeterminate: true, acked: 1, needed: 2, request_id: 5c1d9e04a7b3f268 }
     NoValue:
       description: The key does not exist; the returned context can be used to create it.
       headers: *answer
@@ -1062,12 +1088,18 @@ components:
         Repr-Digest: { schema: { type: string, pattern: "^sha-256=:[A-Za-z0-9+/=]{44}:$" } }
         Accept-Ranges: { schema: { const: bytes } }
         Content-Range: { schema: { type: string, pattern: "^bytes " } }
-      content: { "*/*": {} }
+      content: *bytes
     Siblings:
       description: The key has concurrent values. Merge them and PUT the result with this context.
       headers: *answer
       content:
-        application/json: { schema: { $ref: "#/components/schemas/Siblings" } }
+        application/json:
+          schema: { $ref: "#/components/schemas/Siblings" }
+          example:
+            context: AQEDc2VlbgI
+            values:
+              - { etag: 9f2c41d07be35a68, content_type: text/plain, last_modified: "2026-01-05T10:00:02.000Z", value: tea }
+              - { etag: 41b7e0c95d2f8a13, content_type: text/plain, last_modified: "2026-01-05T10:00:01.000Z", value: milk }
         multipart/mixed: { schema: { type: string } }
 
   schemas:

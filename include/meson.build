@@ -34,7 +34,7 @@ foreach folder, headers : {
     '': ['ouro/client.hpp', 'ouro/engine.hpp'],
     'sdk': ['ouro/sdk/bucket.hpp', 'ouro/sdk/client.hpp', 'ouro/sdk/lock.hpp', 'ouro/sdk/operation.hpp',
       'ouro/sdk/outcome.hpp', 'ouro/sdk/scan.hpp', 'ouro/sdk/value.hpp', 'ouro/sdk/watch.hpp'],
-    'base': ['../base/file_system.hpp', '../base/function.hpp', '../base/lane.hpp', '../base/result.hpp',
+    'base': ['../base/check.hpp', '../base/file_system.hpp', '../base/function.hpp', '../base/lane.hpp', '../base/result.hpp',
       '../base/shared_bytes.hpp'],
     'client': ['../src/client/client.hpp', '../src/client/credentials.hpp', '../src/client/endpoint.hpp'],
     'engine': ['../engine/batch.hpp', '../engine/db.hpp', '../engine/entry.hpp', '../engine/iterator.hpp',

@@ -62,6 +62,7 @@ test_packages() {
   echo "curl talks to the servers under test"
   echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
+  echo "python3-urllib3 the HTTP library of the Python client"
   echo "flake8 lints Python"
   echo "mypy checks Python's types"
   echo "shellcheck lints shell scripts"
@@ -72,6 +73,11 @@ test_packages() {
 # Prints "package reason" lines: what the tests of the dashboard need. Building Ouro needs none of it.
 web_packages() {
   echo "chromium looks at the dashboard"
+}
+
+# Prints "package reason" lines: what building and installing the Python client's wheel needs.
+wheel_packages() {
+  printf '%s\n' "python3-pip installs it" "python3-setuptools builds it" "python3-wheel packs it"
 }
 
 # unpack_programs FOLDER PROGRAM...: puts programs on PATH whose packages, of the same names, start a

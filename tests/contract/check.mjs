@@ -113,6 +113,16 @@ for (const record of records) {
     if (failures <= 50) console.log(`${record.method} ${record.target.slice(0, 100)} ${record.status}: ${problem}`);
   }
 }
+/** Every example must satisfy the schema beside it. */
+function checkExamples(place, node) {
+  if (node === null || typeof node !== "object") return;
+  for (const problem of node.schema && "example" in node ? problems([...place, "schema"], node.example) : []) {
+    failures++;
+    console.log(`the example at ${place.join(" ")}: ${problem}`);
+  }
+  for (const [name, inner] of Object.entries(node)) checkExamples([...place, name], inner);
+}
+checkExamples([], contract);
 for (const [path, methods] of Object.entries(contract.paths)) {
   for (const [method, { operationId }] of Object.entries(methods)) {
     if (!operationId) continue;

@@ -1,0 +1,58 @@
+"""The retry policy: what a failed attempt means, and how long to pause before the next one."""
+import enum
+import secrets
+import time
+from dataclasses import dataclass
+
+from .errors import Error, NotApplied, OutcomeUnknown
+
+
+class Retry(enum.Enum):
+    NEVER = enum.auto()
+    ELSEWHERE = enum.auto()  # this node will keep refusing, but another one may not
+    LATER = enum.auto()
+
+
+@dataclass(frozen=True)
+class FailedAttempt:
+    code: str
+    detail: str
+    retry: Retry
+    indeterminate: bool  # of this attempt alone, taken as a write
+    status: int = 0
+    retry_after: int = 0
+
+    def error(self, indeterminate: bool, idempotency_key: str | None = None) -> Error:
+        """The error of a call that ends with this attempt, given whether any of its attempts may have applied."""
+        if indeterminate:
+            return OutcomeUnknown(self.code, self.detail, self.status, idempotency_key)
+        return NotApplied(self.code, self.detail, self.status)
+
+
+def classify(status: int, document: object, retry_after: int = 0) -> FailedAttempt:
+    """The meaning of an error response, whose body need not come from a node."""
+    if isinstance(document, dict) and {"code", "retryable", "indeterminate"} <= document.keys():
+        code, detail, retryable = str(document["code"]), str(document.get("detail", "")), document["retryable"]
+        # An unexpected failure says nothing about how far the write got.
+        indeterminate = bool(document["indeterminate"]) or code == "internal"
+    else:
+        code, detail, retryable = "bad_response", f"HTTP status {status} without an Ouro error document", False
+        indeterminate = status >= 500
+    if indeterminate or retryable or status in (408, 429):
+        retry = Retry.LATER
+    else:
+        retry = Retry.ELSEWHERE if code in ("bad_response", "read_only", "foreign_host") else Retry.NEVER
+    return FailedAttempt(code, detail, retry, indeterminate, status, retry_after)
+
+
+def back_off(failures: int, deadline: float, least: float = 0) -> bool:
+    """Sleeps for `least` plus up to 20 ms, doubling to 1 s. Returns False at once if that would pass the deadline."""
+    pause = least + secrets.randbelow(min(10 << min(failures, 7), 1000)) / 1000
+    if time.monotonic() + pause >= deadline:
+        return False
+    time.sleep(pause)
+    return True
+
+
+def new_idempotency_key() -> str:
+    return secrets.token_urlsafe(16)

@@ -1,0 +1,34 @@
+"""Paths and JSON shapes of the REST API."""
+import base64
+from typing import Any
+from urllib.parse import quote
+
+from .values import Data, Value, to_bytes
+
+Json = dict[str, Any]
+
+
+def bucket_path(route: str, bucket: str) -> str:
+    """The path of a bucket. Keys go into the query, where nothing resolves their dots or merges their slashes."""
+    return f"/v1/{route}/{'~' if bucket in ('.', '..') else ''}{quote(bucket, safe='')}"
+
+
+def encode(data: Data) -> str:
+    return base64.b64encode(to_bytes(data)).decode()
+
+
+def bytes_of(document: Json, name: str) -> bytes:
+    """The bytes in NAME_base64 or NAME."""
+    if name + "_base64" in document:
+        return base64.b64decode(document[name + "_base64"], validate=True)
+    return to_bytes(document.get(name, ""))
+
+
+def to_text(raw: bytes) -> str:
+    """Header text. Bytes that are not UTF-8 survive a round trip."""
+    return raw.decode(errors="surrogateescape")
+
+
+def value_of(document: Json) -> Value:
+    return Value(bytes_of(document, "value"), to_text(bytes_of(document, "content_type")), document.get("etag", ""),
+                 document.get("meta", {}))

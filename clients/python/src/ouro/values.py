@@ -1,0 +1,74 @@
+"""Stored values and the options of a write. Text is encoded as UTF-8; keys and values are returned as bytes."""
+import enum
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+Data = bytes | str
+
+
+def to_bytes(data: Data) -> bytes:
+    if isinstance(data, str):
+        return data.encode()
+    return bytes(memoryview(data))  # bytes(5) would be five zeros
+
+
+@dataclass(frozen=True)
+class Value:
+    data: bytes
+    content_type: str = ""
+    etag: str = ""
+    meta: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Entry:
+    """The state of a key: its values, newest first, and outside strong buckets the context for the next write."""
+
+    values: tuple[Value, ...] = ()
+    context: str = ""
+
+    @property
+    def value(self) -> bytes | None:
+        """The only value, or None if the key does not exist. Raises ValueError if it has siblings."""
+        if len(self.values) > 1:
+            raise ValueError(f"the key has {len(self.values)} siblings: merge Entry.values")
+        return self.values[0].data if self.values else None
+
+
+@dataclass(frozen=True)
+class Written:
+    etag: str
+    context: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class WriteOptions:
+    """A field that is empty or None is not sent."""
+
+    content_type: str = ""
+    meta: Mapping[str, str] = field(default_factory=dict)
+    ttl: int | None = None  # seconds; 0 means never
+
+    # Eventually consistent buckets only.
+    context: str = ""  # replace exactly the values of the Entry that had this context
+    consistency: str = ""  # one, quorum, all or strict
+    durability: str = ""  # disk, os or memory
+
+    # Strong buckets only.
+    if_match: str = ""  # an ETag, or "*"
+    if_absent: bool = False
+    lease: str = ""  # delete the key when this lease ends
+
+    # Generated if empty. A supplied key may have been sent before, so every failure is then an OutcomeUnknown.
+    idempotency_key: str | None = None
+
+
+class Change(enum.Enum):
+    """What the function of Bucket.update() may return instead of a new value."""
+
+    DELETE = enum.auto()
+    KEEP = enum.auto()
+
+
+DELETE = Change.DELETE
+KEEP = Change.KEEP

@@ -1,0 +1,21 @@
+#!/usr/bin/env python3
+"""Runs the test cases of tests/integration/sdk_cases.cpp, built as OURO_SDK_CASES, against a real cluster."""
+import os
+import subprocess
+
+from client_fixture import ClientCluster
+from cluster import main
+
+
+class CppClient(ClientCluster):
+    def test_every_case_passes(self):
+        self.proxy.commands.update(kill=self.kill_seed, restart=self.restart_seed, admin=self.admin)
+        settings = {"SEED": self.seed, "PROXY_PORT": str(self.proxy.server_port), "TOKEN": self.token,
+                    "CA": self.ca_file, "OTHER_CA": self.other_ca_file, "CERT": self.cert_file, "KEY": self.key_file}
+        done = subprocess.run([os.environ["OURO_SDK_CASES"], "--durations", "yes"], check=False, timeout=500,
+                              env={**os.environ, **{f"SDK_{name}": value for name, value in settings.items()}})
+        self.assertEqual(done.returncode, 0, self.cluster.logs())
+
+
+if __name__ == "__main__":
+    main()

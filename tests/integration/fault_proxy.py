@@ -1,0 +1,120 @@
+"""An HTTP proxy in front of one node that loses, delays and replaces requests and responses as a test scripts it."""
+import http.server
+import json
+import threading
+
+# What each action does instead of returning the node's response. Those in FORWARDED reach the node first.
+FORWARDED = {"pass", "drop", "cut", "gateway", "garble", "internal", "item_unknown"}
+PROBLEMS = {  # status, code, retryable, indeterminate
+    "refuse": (503, "overloaded", True, False),
+    "forbid": (403, "forbidden", False, False),
+    "read_only": (403, "read_only", False, False),
+    "internal": (500, "internal", False, False),
+    "unknown": (504, "timeout", True, True),
+}
+
+
+def problem(action):
+    return {"detail": "from the test's proxy", **dict(zip(("status", "code", "retryable", "indeterminate"),
+                                                          PROBLEMS[action]))}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def log_message(self, *arguments):
+        pass
+
+    def setup(self):
+        super().setup()
+        self.node = self.server.node.with_token(None)
+
+    def finish(self):
+        self.node.disconnect()
+        super().finish()
+
+    def respond(self, status, body, headers=(), missing=0):
+        self.send_response_only(status)
+        for name, value in headers:
+            if name not in ("content-length", "transfer-encoding", "connection"):
+                self.send_header(name, value)
+        self.send_header("Content-Length", str(len(body) + missing))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def forward(self, body):
+        """Not through Node.ask, which resends a request and records it for the contract test."""
+        self.node.connection = self.node.connection or self.node.connect()
+        headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
+        self.node.connection.request(self.command, self.path, body, headers)
+        response = self.node.connection.getresponse()
+        return response.status, response.read(), [(name.lower(), value) for name, value in response.getheaders()]
+
+    def serve(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path.startswith("/control/"):
+            command = self.server.commands[self.path.removeprefix("/control/")]
+            return self.respond(200, str(command(*body.decode().splitlines())).encode())
+        action = self.server.next_action(self)
+        status, answer, headers = self.forward(body) if action in FORWARDED else (200, b"", [])
+        if action == "pass":
+            self.respond(status, answer, headers)
+        elif action in PROBLEMS:
+            self.respond(PROBLEMS[action][0], json.dumps(problem(action)).encode())
+        elif action.startswith("item_"):
+            results = [problem(action.removeprefix("item_"))] * len(json.loads(body)["ops"])
+            self.respond(200, json.dumps({"results": results}).encode())
+        elif action in ("gateway", "garble"):
+            self.respond(502 if action == "gateway" else 200, b"<html>")
+        else:
+            if action == "cut":
+                self.respond(200, b"1", missing=1)
+            if action == "hang":
+                self.rfile.read(1)  # until the client gives up
+            self.close_connection = True
+
+    do_GET = do_PUT = do_POST = do_DELETE = serve
+
+
+class FaultProxy(http.server.ThreadingHTTPServer):
+    """A program in another process calls `commands` with POST /control/NAME, one argument per line of the body.
+
+    Actions: pass; drop (the response); lose (the request); hang; cut (the response short); gateway (a 502 page after
+    the node has responded); garble (a 200 page); those in PROBLEMS; and item_PROBLEM for each operation of a batch.
+    """
+
+    def __init__(self, node):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.node, self.url = node, f"http://127.0.0.1:{self.server_port}"
+        self.mutex = threading.Lock()
+        self.commands = {"script": self.script, "seen": self.seen}
+        self.script("pass*")
+        threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
+
+    def handle_error(self, request, client_address):
+        pass  # clients hang up on purpose
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
+
+    def script(self, actions, only=""):
+        """One action for each of the next requests whose line begins with `only`. A * repeats an action forever."""
+        with self.mutex:
+            self.actions, self.only, self.requests = actions.split(), only, []
+
+    def seen(self):
+        """Counts since script(), as "REQUESTS CONNECTIONS IDEMPOTENCY_KEYS"."""
+        with self.mutex:
+            connections = {connection for connection, _ in self.requests}
+            return f"{len(self.requests)} {len(connections)} {len({key for _, key in self.requests if key})}"
+
+    def next_action(self, handler):
+        with self.mutex:
+            if not handler.requestline.startswith(self.only):
+                return "pass"
+            self.requests.append((handler.client_address, handler.headers["Idempotency-Key"]))
+            if not self.actions:
+                return "pass"
+            return self.actions[0][:-1] if self.actions[0].endswith("*") else self.actions.pop(0)

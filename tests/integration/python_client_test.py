@@ -1,0 +1,304 @@
+#!/usr/bin/env python3
+"""The Python client against a real cluster, through a fault proxy and while a node is killed."""
+import concurrent.futures
+import importlib.util
+import os
+import pathlib
+import pickle
+import sys
+import unittest
+import unittest.mock
+
+from client_fixture import ClientCluster
+from cluster import main
+
+SYSTEM_PYTHON = "/usr/bin/python3"
+if not importlib.util.find_spec("urllib3") and sys.executable != SYSTEM_PYTHON:  # it has the distribution's packages
+    os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, "-B", *sys.argv])
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients" / "python" / "src"))
+
+import ouro  # noqa: E402
+from ouro import Compare, Lock, Op, WriteOptions  # noqa: E402
+from ouro._nodes import Node, NodeList  # noqa: E402
+
+
+def describe(outcome):
+    return f"{type(outcome).__name__}: {outcome.code}" if isinstance(outcome, ouro.Error) else "ok"
+
+
+def verdict(call, *arguments, **more):
+    """ "ok", "NotApplied: CODE" or "OutcomeUnknown: CODE" """
+    try:
+        return describe(call(*arguments, **more))
+    except ouro.Error as error:
+        return describe(error)
+
+
+def increment(entry):
+    return str(int(entry.value or 0) + 1)
+
+
+class Addresses(unittest.TestCase):
+    def test_a_token_leaves_the_machine_only_over_tls_unless_the_address_says_otherwise(self):
+        self.assertCountEqual(ouro.Client("db1, localhost:1, [::1]:2, http://db2", token="t").nodes,
+                              ["https://db1:7070", "http://localhost:1", "http://[::1]:2", "http://db2:7070"])
+
+    def test_invalid_addresses_and_timeouts_are_rejected(self):
+        for nodes in ("", [], "a b", "a:0", "a:x", "ftp://a", "http://a/path", "user:secret@a"):
+            with self.subTest(nodes), self.assertRaises(ValueError) as caught:
+                ouro.Client(nodes)
+            self.assertNotIn("secret", str(caught.exception))
+        self.assertRaises(ValueError, ouro.Client, timeout=0)
+
+    def test_discovery_skips_downgrades_and_foreign_loopback_addresses_and_forgets_removed_members(self):
+        seed = Node.parse("https://db1")
+        nodes = NodeList([seed])
+        nodes.set_members(seed, map(Node.parse, ["https://db2", "http://db3", "https://127.0.0.1"]))
+        self.assertEqual([node.host for node in nodes.all()], ["db1", "db2"])
+        nodes.set_members(seed, [])
+        self.assertEqual(nodes.all(), [seed])
+
+
+class PythonClient(ClientCluster):
+    def client(self, nodes=None, **options):
+        client = ouro.Client(nodes or self.seed, **{"token": self.token, "ca_file": self.ca_file, **options})
+        self.addCleanup(client.close)
+        return client
+
+    def direct(self, bucket):
+        return self.client().bucket(bucket)
+
+    def proxied(self, bucket, **options):
+        self.proxy.script("pass*")
+        return self.client(self.proxy.url, **{"discover": False, **options}).bucket(bucket)
+
+    def scripted(self, actions, call, *arguments):
+        self.proxy.script(actions)
+        return verdict(call, *arguments)
+
+    def test_any_bytes_are_a_key_and_a_value_in_both_kinds_of_bucket(self):
+        key, data = b"../a//b c+%&?#\0\xff", b"\0\xfe\r\n"
+        for bucket in map(self.direct, ("eventual", "strong", "..")):
+            written = bucket.put(key, data, WriteOptions(content_type="a/b", meta={"by": "zoë €"}, ttl=3600))
+            self.assertEqual(bucket.get(key).values, (ouro.Value(data, "a/b", written.etag, {"by": "zoë €"}),))
+            self.assertEqual([item.key for item in bucket.scan("../")], [key])
+            bucket.delete(key)
+            bucket.delete(key)
+            self.assertIsNone(bucket.get(key).value)
+
+    def test_bad_input_fails_at_once_and_nothing_is_applied(self):
+        bucket, strong = self.direct("eventual"), self.direct("strong")
+        self.assertEqual(verdict(bucket.put, "", "v"), "NotApplied: key_missing")
+        self.assertEqual(verdict(bucket.add, "k", 1), "NotApplied: cas_needs_strong")
+        self.assertRaises(ValueError, bucket.put, "k", "v", WriteOptions(content_type="a\r\n If-Match: *"))
+        self.assertRaises(ValueError, bucket.put, "k", "v", WriteOptions(meta={"a: b": "c"}))
+        self.assertRaises(ValueError, bucket.update, "k", increment, WriteOptions(if_absent=True))
+        self.assertRaises(TypeError, bucket.put, "k", 5)
+        self.assertRaises(TypeError, bucket.update, "k", lambda entry: None)
+        conditional = Op.put("k", "v", WriteOptions(if_absent=True))
+        self.assertIsInstance(strong.batch([conditional])[0], ouro.NotApplied)
+        self.assertEqual(verdict(strong.transact, then=[conditional]), "NotApplied: bad_body")
+        self.assertEqual((bucket.get("k").values, strong.get("k").values), ((), ()))
+
+    def test_it_verifies_the_node_and_authenticates_with_a_token_or_a_certificate(self):
+        def put(**options):
+            return verdict(self.client(**options).bucket("eventual").put, "tls", "v")
+        self.assertEqual(put(token=self.token + "\n"), "ok")
+        self.assertEqual(put(token=""), "NotApplied: unauthenticated")
+        self.assertEqual(put(token="", cert_file=self.cert_file, key_file=self.key_file), "ok")
+        self.assertEqual(put(ca_file=self.other_ca_file), "NotApplied: untrusted")
+
+    def test_netrc_and_proxy_variables_change_nothing(self):
+        netrc = pathlib.Path(self.temporary) / ".netrc"
+        netrc.write_text("default login other password wrong\n")
+        self.proxy.script("forbid*")
+        with unittest.mock.patch.dict(os.environ, HOME=self.temporary, NETRC=str(netrc), https_proxy=self.proxy.url):
+            self.assertEqual(verdict(self.direct("eventual").put, "netrc", "v"), "ok")
+
+    def test_requests_share_a_connection_and_each_write_has_its_own_idempotency_key(self):
+        bucket = self.proxied("eventual")
+        for _ in range(5):
+            bucket.put("reused", "v")
+        self.assertEqual(self.proxy.seen(), "5 1 5")
+
+    def test_a_write_whose_responses_are_lost_is_applied_once(self):
+        bucket = self.proxied("strong", timeout=60)
+        self.proxy.script("drop lose cut gateway internal refuse")
+        self.assertEqual(bucket.add("once", 1), 1)
+        self.assertEqual(self.scripted("drop", bucket.transact, [], [Op.add("once", 1)]), "ok")
+        self.assertEqual(self.scripted("drop", bucket.put, "created", "v", WriteOptions(if_absent=True)), "ok")
+        self.assertEqual(self.proxy.seen(), "2 2 1")
+        self.assertEqual(bucket.get("once").value, b"2")
+
+    def test_after_an_indeterminate_attempt_no_failure_is_reported_as_not_applied(self):
+        bucket, hurried = self.proxied("strong"), self.proxied("strong", timeout=1)
+        for first in ("drop", "lose", "cut", "gateway", "internal", "unknown"):
+            self.assertEqual(self.scripted(f"{first} refuse forbid", bucket.put, "lost", "v"),
+                             "OutcomeUnknown: forbidden", first)
+        self.assertEqual(self.scripted("refuse forbid", bucket.put, "lost", "v"), "NotApplied: forbidden")
+        self.assertEqual(self.scripted("drop forbid", bucket.get, "lost"), "NotApplied: forbidden")
+        self.assertEqual(self.scripted("drop read_only", bucket.delete, "lost"), "OutcomeUnknown: read_only")
+        self.assertEqual(self.scripted("pass drop forbid", bucket.update, "lost", increment),
+                         "OutcomeUnknown: forbidden")
+        self.assertEqual(self.scripted("garble", bucket.add, "lost", 1), "OutcomeUnknown: bad_response")
+        self.assertEqual(self.scripted("hang*", hurried.put, "lost", "v"), "OutcomeUnknown: timeout")
+        self.assertRegex(self.scripted("lose refuse*", hurried.put, "lost", "v"), "^OutcomeUnknown")
+
+    def test_the_key_of_an_unknown_outcome_settles_it(self):
+        bucket = self.proxied("strong")
+        self.proxy.script("drop forbid*")
+        with self.assertRaises(ouro.OutcomeUnknown) as caught:
+            bucket.add("settled", 5)
+        again = WriteOptions(idempotency_key=pickle.loads(pickle.dumps(caught.exception)).idempotency_key)
+        self.assertEqual(verdict(bucket.add, "settled", 5, again), "OutcomeUnknown: forbidden")
+        self.proxy.script("pass*")
+        self.assertEqual(bucket.add("settled", 5, again), 5)
+
+    def test_update_merges_siblings_keeps_the_content_type_and_can_keep_or_delete_the_key(self):
+        bucket = self.direct("eventual")
+        concurrent = WriteOptions(content_type="a/b", context=bucket.get("merged").context)
+        for part in "ab":
+            bucket.put("merged", part, concurrent)
+        with self.assertRaisesRegex(ValueError, "2 siblings"):
+            bucket.update("merged", lambda entry: ouro.KEEP).value
+
+        def merge(entry):
+            bucket.put("merged", "unseen", WriteOptions(context=entry.context))
+            return b"".join(sorted(value.data for value in entry.values))
+        bucket.update("merged", merge)
+        self.assertEqual({(value.data, value.content_type) for value in bucket.get("merged").values},
+                         {(b"ab", "a/b"), (b"unseen", "application/octet-stream")})
+        bucket.update("merged", lambda entry: ouro.DELETE)
+        self.assertIsNone(bucket.get("merged").value)
+
+    def test_update_runs_again_after_a_conflict_even_one_whose_response_was_lost(self):
+        bucket, rival, calls = self.proxied("strong"), self.direct("strong"), []
+        self.proxy.script("drop pass drop pass drop", "PUT")
+
+        def contested(entry):
+            calls.append(entry.value)
+            if len(calls) < 3:
+                rival.add("contested", 10)
+            return increment(entry)
+        self.assertEqual(bucket.update("contested", contested).value, b"21")
+        self.assertEqual((calls, bucket.get("contested").value), ([None, b"10", b"20"], b"21"))
+
+    def test_a_batch_has_any_length_keeps_the_order_per_key_and_has_one_outcome_per_operation(self):
+        key = b"\xff"
+        outcomes = self.direct("batches").batch([Op.get(""), *(Op.get(str(i)) for i in range(1000)),
+                                                 Op.put(key, b"\xfe"), Op.get(key), Op.delete(key), Op.get(key)])
+        self.assertIsInstance(outcomes[0], ouro.NotApplied)
+        self.assertEqual([(each.status, each.value) for each in outcomes[1000:]],
+                         [(404, None), (201, None), (200, b"\xfe"), (204, None), (404, None)])
+
+    def test_each_operation_of_a_batch_remembers_an_indeterminate_attempt(self):
+        bucket = self.proxied("strong")
+        unknown, refused = "OutcomeUnknown: forbidden", "NotApplied: forbidden"
+        for actions, expected in [("drop item_refuse item_unknown", ["ok", "ok", "ok"]),
+                                  ("item_refuse item_forbid", [refused, refused, "ok"]),
+                                  ("item_unknown item_forbid", [unknown, refused, "ok"]),
+                                  ("drop item_forbid", [unknown, refused, "ok"]),
+                                  ("item_unknown forbid", [unknown, refused, refused])]:
+            self.proxy.script(actions)
+            outcomes = bucket.batch([Op.put(actions, "v"), Op.get("b"), Op.delete(actions)])
+            self.assertEqual(list(map(describe, outcomes)), expected, actions)
+        self.proxy.script("drop")
+        self.assertEqual(bucket.batch([Op.put("new", "v")])[0].status, 201)
+
+    def test_a_transaction_runs_one_of_its_branches(self):
+        bucket = self.direct("strong")
+        compare = [Compare.etag("t", "==", bucket.put("t", b"\xff").etag), Compare.value("t", "==", b"\xff"),
+                   Compare.exists("u", False), Compare.number("n", "<", 1)]
+        branches = [Op.append("t", "!"), Op.put("u", ""), Op.add("n", 2)], [Op.get("t"), Op.delete("u")]
+        self.assertEqual(bucket.transact(compare, *branches).results[2].value, b"2")
+        second = bucket.transact(compare, *branches)
+        self.assertEqual((second.succeeded, second.compared, second.results[0].value), (False, (False,) * 4, b"\xff!"))
+
+    def test_a_scan_pages_and_continues_after_a_failure(self):
+        bucket = self.proxied("eventual")
+        bucket.batch(Op.put(key, key) for key in ("s/a", "s/b", "s/c", "s/d"))
+        scan = bucket.scan(start="s/b", end="s/z", values=True, page_size=1)
+        self.proxy.script("pass drop forbid")
+        self.assertEqual(next(scan).value.data, b"s/b")
+        self.assertEqual(verdict(next, scan), "NotApplied: forbidden")
+        self.assertEqual([item.value.data for item in scan], [b"s/c", b"s/d"])
+        self.assertEqual(next(bucket.scan("s/", reverse=True)).key, b"s/d")
+
+    def test_a_watch_continues_from_a_snapshot_or_a_cursor_and_over_lost_responses(self):
+        bucket = self.proxied("strong")
+        bucket.put("w/old", "v")
+        snapshot = bucket.scan("w/", snapshot=True)
+        self.assertEqual([item.key for item in snapshot], [b"w/old"])
+        bucket.put("w/new", "v")
+        self.proxy.script("drop pass drop", "GET /v1/watch")
+        watch = bucket.watch("w/", since=snapshot.since)
+        self.assertEqual(next(watch).key, b"w/new")
+        self.assertIsNone(watch.next(0))
+        bucket.delete("w/old")
+        event = bucket.watch("w/", since=watch.cursor).next(30)
+        self.assertEqual((event.kind, event.key), ("delete", b"w/old"))
+
+    def test_a_watch_ends_when_its_bucket_is_dropped(self):
+        watch = self.direct("dropped").watch()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            ended = pool.submit(verdict, watch.next, 60)
+            self.admin("DELETE", "/v1/buckets/dropped")
+            self.assertEqual(ended.result(), "NotApplied: watch_ended")
+
+    def test_a_lock_excludes_others_and_its_fence_stops_a_holder_that_has_lost_it(self):
+        bucket = self.direct("strong")
+        with Lock(bucket, "job", ttl=300) as first:
+            first.fenced.put("holder", "first", WriteOptions(lease=first.lease))
+            for wait in (0, 1):
+                self.assertEqual(verdict(Lock, bucket, "job", wait=wait), "NotApplied: lock_held")
+            self.admin("DELETE", f"/v1/leases/strong/{first.lease}")
+            with Lock(bucket, "job", ttl=300, wait=0) as second:
+                self.assertGreater(second.token, first.token)
+                self.assertEqual(verdict(first.fenced.update, "holder", increment), "NotApplied: fenced")
+                self.assertEqual(verdict(first.fenced.transact, then=[Op.put("holder", "late")]), "NotApplied: fenced")
+                self.assertRaises(ValueError, first.fenced.batch, [Op.put("holder", "late")])
+                self.assertEqual((first.held, second.held), (False, True))
+        self.assertIsNone(bucket.get("holder").value)
+        Lock(bucket, "job", wait=0).release()
+
+    def test_renewals_move_on_from_a_node_that_hangs_and_without_one_the_lock_is_lost(self):
+        alone, connected = self.proxied("strong"), self.proxied("strong", discover=True)
+        with Lock(alone, "cut-off", ttl=6) as cut_off, Lock(connected, "kept", ttl=6) as kept:
+            self.proxy.script("hang*", "PUT /v1/leases")
+            self.assertTrue(cut_off.wait_until_lost(60))
+            self.assertFalse(kept.wait_until_lost(3))
+            kept.fenced.put("kept", "v")
+
+    def test_counters_scans_watches_and_locks_carry_on_when_the_only_given_node_is_killed(self):
+        client, rounds = self.client(timeout=90), 12
+        strong, eventual = client.bucket("strong"), client.bucket("eventual")
+        watches = [bucket.watch("kill/") for bucket in (strong, eventual)]
+        scan = eventual.scan("kill/", page_size=1)
+        self.assertEqual(len(client.nodes), 3)
+
+        def work(worker):
+            for number in range(rounds):
+                if worker == 1 and number == rounds // 2:
+                    next(scan)
+                    self.kill_seed()
+                    self.addCleanup(self.restart_seed)
+                eventual.put(f"kill/{100 * worker + number}", "v")
+                strong.put(f"kill/{100 * worker + number}", "v", WriteOptions(if_absent=True))
+                lock.fenced.add("added", 1)
+                strong.update("updated", increment)
+
+        with Lock(strong, "survivor", ttl=30) as lock, concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(work, (1, 2)))
+            self.assertTrue(lock.held)
+        self.assertEqual([int(strong.get(key).value) for key in ("added", "updated")], [2 * rounds] * 2)
+        self.assertEqual(next(scan).key, b"kill/101")
+        for watch in watches:
+            keys = set()
+            while len(keys) < 2 * rounds:
+                keys.add(watch.next(60).key)
+            self.assertEqual(min(keys), b"kill/100")
+        self.assertEqual(verdict(self.client(timeout=0.3).bucket("strong").put, "k", "v"), "NotApplied: unreachable")
+
+
+if __name__ == "__main__":
+    main()

@@ -297,21 +297,23 @@ void Parser::add_cluster() {
 void Parser::add_recover(CLI::App& parent) {
   CLI::App& command = add_command(
       parent, "recover", "Recover from the loss of most voters, or restore a cluster from backups",
-      "  ouro cluster recover ouro-data                     what this node knows, and what to do\n"
-      "  ouro cluster recover ouro-data --lead              on the survivor that knows most\n"
-      "  ouro cluster recover ouro-data --follow 1f2e@4.57  on the others, as that one prints it\n"
+      "  ouro cluster recover ouro-data                     show this node's state and the steps\n"
+      "  ouro cluster recover ouro-data --lead              on the survivor with the highest "
+      "position\n"
+      "  ouro cluster recover ouro-data --follow 1f2e@4.57  on the others, as printed by --lead\n"
       "  ouro cluster recover ouro-data --from-backup       the same for restored directories");
-  command.add_option("DIR", recover.directory, "The data directory of a node that is stopped")
-      ->required();
-  auto* const lead = command.add_flag("--lead", recover.lead, "This node goes on, alone at first");
+  command.add_option("DIR", recover.directory, "Data directory of a stopped node")->required();
+  auto* const lead = command.add_flag("--lead", recover.lead,
+                                      "Make this node the only voter of a new metadata group");
   command
-      .add_option("--follow", recover.follow, "This node gives up its metadata log for that one's")
+      .add_option("--follow", recover.follow,
+                  "Discard this node's metadata log and follow the group that --lead printed")
       ->type_name("GROUP")
       ->excludes(lead);
   command.add_flag("--from-backup", recover.from_backup,
                    "All nodes were restored from copies of their data directories");
   command.add_flag("--accept-log-loss", recover.accept_log_loss,
-                   "Follow also a node that knows less than this one");
+                   "Follow even a leader whose log is behind this node's");
   add_master_key_flags(command, recover.key_file, recover.key_command);
   command.add_flag("--yes", recover.yes, "Do not prompt for confirmation");
   command.add_flag("--json", recover.json, "Print JSON");

@@ -32,7 +32,7 @@ class TableReader {
     for (const auto& [key, value] : table_) {
       if (std::ranges::find(known, key.str()) != known.end()) continue;
       fail(value.source(),
-           fmt::format("there is no key \"{}\"{}", key.str(), suggestion(key.str(), known)));
+           fmt::format("unknown key \"{}\"{}", key.str(), suggestion(key.str(), known)));
     }
   }
 
@@ -78,8 +78,7 @@ class TableReader {
   }
 
   void require(std::string_view key) {
-    if (table_.get(key) == nullptr)
-      fail(table_.source(), fmt::format("the key \"{}\" is missing", key));
+    if (table_.get(key) == nullptr) fail(table_.source(), fmt::format("missing key \"{}\"", key));
   }
 
   void fail(const toml::source_region& where, std::string what) {
@@ -100,7 +99,7 @@ std::optional<Error> read_cluster(const toml::table& root, const std::string& fi
                                   cluster::Settings& settings) {
   const toml::table* table = root["cluster"].as_table();
   if (table == nullptr)
-    return Error{ErrorCode::invalid_argument, file + ": the table [cluster] is missing"};
+    return Error{ErrorCode::invalid_argument, file + ": missing table [cluster]"};
   TableReader reader(*table, file);
   reader.expect(cluster_keys);
   reader.require("id");
@@ -135,11 +134,12 @@ std::optional<Error> read_nodes(const toml::table& root, const std::string& file
   const toml::array* tables = root["node"].as_array();
   if (tables == nullptr || tables->empty())
     return Error{ErrorCode::invalid_argument,
-                 file + ": the members are missing: write a [[node]] table for each"};
+                 file + ": no members are defined; add a [[node]] table for each"};
   for (const toml::node& entry : *tables) {
     const toml::table* table = entry.as_table();
     if (table == nullptr)
-      return Error{ErrorCode::invalid_argument, file + ": write [[node]] tables for the members"};
+      return Error{ErrorCode::invalid_argument,
+                   file + ": \"node\" must be an array of tables; write each member as [[node]]"};
     cluster::Node node;
     node.http_port = 7070;
     node.peer_port = 7170;
@@ -201,7 +201,7 @@ void read_setting(TableReader& reader, const Setting& setting, const toml::node&
                   bool lists_members, Config& config) {
   if (setting.alone && lists_members)
     return reader.fail(value.source(),
-                       fmt::format("{} is for a file without [[node]] tables: to join a cluster, "
+                       fmt::format("{} cannot be combined with [[node]] tables: to join a cluster, "
                                    "remove the tables; otherwise set this in the node's own table",
                                    setting.name));
   const std::optional<std::string> text = text_of(setting, value);

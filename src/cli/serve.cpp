@@ -82,7 +82,7 @@ node::NodeConfig node_config(const Config& config) {
 /// is complete at every moment, so nothing is lost by it. On any thread.
 [[noreturn]] void leave(const Status& status) {
   if (!status) {
-    spdlog::error("msg=\"node ends\" why=\"{}\"", to_string(status.error()));
+    spdlog::error("msg=\"node shutting down\" why=\"{}\"", to_string(status.error()));
     print_fatal(status.error().message);
   }
   flush_log();  // other threads may still log
@@ -95,8 +95,8 @@ void tell_overruled(const cluster::Node& wish, const std::string& name, const cl
   const auto tell = [](std::string_view setting, const auto& configured, const auto& is,
                        std::string_view how) {
     spdlog::warn(
-        "msg=\"the cluster has it otherwise than the configuration\" setting={} configured=\"{}\" "
-        "is=\"{}\" how_to_change=\"{}\"",
+        "msg=\"setting ignored: the cluster metadata has a different value\" setting={} "
+        "configured=\"{}\" is=\"{}\" how_to_change=\"{}\"",
         setting, configured, is, how);
   };
   const cluster::Node usual;
@@ -136,7 +136,7 @@ class Run {
   /// What is under way is still answered.
   void leave_cluster(const std::string& why) {
     if (ending_) return;
-    spdlog::info("msg=\"node ends\" why=\"{}\"", why);
+    spdlog::info("msg=\"node shutting down\" why=\"{}\"", why);
     print_now(why);
     ending_ = true;
     nursery_.spawn(drain());
@@ -150,12 +150,14 @@ class Run {
       outcome = take_over(config_, *read);
       config_.admin_token = read->admin_token;
       co_await apply();
-      spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
+      spdlog::info("msg=\"configuration reloaded\" {}", reload_text(outcome));
       const Status keys = co_await node_.reload_keys();
       if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
-      spdlog::warn("msg=\"the configuration stays as it is\" why=\"{}\"", outcome.error);
+      spdlog::warn(
+          "msg=\"configuration reload failed; the previous settings remain in effect\" why=\"{}\"",
+          outcome.error);
     }
     co_return reload_json(outcome);
   }
@@ -183,7 +185,7 @@ class Run {
 
   /// Asked to: in order, and the second time at once.
   void end(int signal) {
-    spdlog::info("msg=\"node ends\" signal={}", signal);
+    spdlog::info("msg=\"node shutting down\" signal={}", signal);
     if (std::exchange(asked_, true)) return world_.stop();
     if (std::exchange(ending_, true)) return;
     nursery_.spawn(drain());
@@ -301,9 +303,10 @@ class Run {
     std::string places;
     for (const PeerPlace& place : config_.join)
       places += fmt::format("{}{}:{}", places.empty() ? "" : ", ", place.host, place.port);
-    spdlog::info("msg=\"node asks to be let in, unless it was before\" asks=\"{}\" data=\"{}\"",
-                 places, config_.data_dir);
-    print_now("asks " + places + " to be let in");
+    spdlog::info(
+        "msg=\"requesting to join the cluster, unless already a member\" asks=\"{}\" data=\"{}\"",
+        places, config_.data_dir);
+    print_now("contacting " + places + " to join the cluster");
   }
 
   void announce() {
@@ -314,7 +317,7 @@ class Run {
     const std::string name = member != nullptr ? member->name : self.name;
     spans_.name_node(name);
     spdlog::info(
-        "msg=\"node starts\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
+        "msg=\"node started\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
         "data=\"{}\"",
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
@@ -324,7 +327,7 @@ class Run {
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
-    spdlog::info("msg=\"node is staged: it owns nothing until a plan is committed\" node={}", name);
+    spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}", name);
     print_now(name + " has joined and owns no data yet; run ouro cluster plan");
   }
 
@@ -396,7 +399,7 @@ Status serve(const ServeCommand& command, const Config& config) {
     abandoned = run.abandons_requests();
   }
   node->reset();
-  spdlog::info("msg=\"node ended\"");
+  spdlog::info("msg=\"node stopped\"");
   if (abandoned) leave({});  // destroying their coroutines would touch the node
   return {};
 }

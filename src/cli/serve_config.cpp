@@ -78,8 +78,8 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                  "encryption_key_file and encryption_key_command are both set; use only one"};
   if (config->bootstrap_expect > 1U && config->join.empty())
     return Error{ErrorCode::invalid_argument,
-                 "--bootstrap-expect needs --join with the founders' addresses, or with a DNS name "
-                 "that resolves to them"};
+                 "--bootstrap-expect needs --join with the addresses of the initial members, or "
+                 "with a DNS name that resolves to them"};
   if (!config->founds() && config->join.empty()) found_alone(*config);
   return config;
 }

@@ -132,14 +132,13 @@ constexpr std::array table{
          .kind = Kind::number,
          .least = 1,
          .most = 64,
-         .help =
-             "Found a cluster once exactly this many empty nodes, this one included, respond at "
-             "the join addresses; not set: only join.",
+         .help = "Bootstrap a cluster once exactly this many empty nodes, this one included, "
+                 "respond at the join addresses. If not set, the node only joins.",
          .alone = true}),
     plain<&Config::require_all_founders>(
         {.name = "require_all_founders",
          .kind = Kind::truth,
-         .help = "With [[node]] tables, found the cluster only when all of them respond, not a "
+         .help = "With [[node]] tables, bootstrap the cluster only when all of them respond, not a "
                  "majority."}),
     Setting{
         .name = "http_names",
@@ -214,12 +213,12 @@ constexpr std::array table{
         {.name = "advertise",
          .value = "HOST",
          .help = "Host at which other nodes reach this node. If empty, the listen address."}),
-    plain<&Config::loops>(
-        {.name = "loops",
-         .kind = Kind::number,
-         .least = 1,
-         .most = 256,
-         .help = "Event loops; not set: one per CPU that affinity and cgroup allow."}),
+    plain<&Config::loops>({.name = "loops",
+                           .kind = Kind::number,
+                           .least = 1,
+                           .most = 256,
+                           .help = "Number of event loops. If not set, one per CPU that the "
+                                   "affinity mask and the cgroup allow."}),
     plain<&Config::memory_mib>(
         {.name = "memory_mib",
          .kind = Kind::number,
@@ -327,7 +326,7 @@ std::string problem_with(const Setting& setting, const std::string& text) {
     case Kind::places:
       for (std::size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size()) + 1)
         if (const auto place = parse_peer_place(text.substr(at, text.find(',', at) - at)); !place)
-          return "names " + place.error().message;
+          return "entry " + place.error().message;
       return {};
     case Kind::collector:
       if (const auto collector = parse_collector(text); !collector)

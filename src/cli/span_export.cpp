@@ -157,7 +157,7 @@ std::optional<std::chrono::seconds> SpanExport::send(const std::vector<Span>& ba
     sent.add(batch.size() - rejected);
     return std::nullopt;
   }
-  spdlog::warn("msg=\"the collector of traces does not take them\" collector={}:{} why=\"{}\"",
+  spdlog::warn("msg=\"cannot export traces to the collector\" collector={}:{} why=\"{}\"",
                collector.host, collector.port,
                answer ? "status " + std::to_string(status) : answer.error().message);
   // Only these say that the same may be taken later.

@@ -116,8 +116,8 @@ TEST_CASE("the status shows versions, and offers a feature level once every node
 TEST_CASE("the status is a table of members with what looks wrong") {
   const Result<std::string> text = cluster_text(three_nodes().dump());
   CHECK(has(text, "cluster 00000000000000ab  epoch 9"));
-  CHECK(has(text, "n1 leads in term 4; voters: n1"));
-  CHECK(has(text, "n2    active  dead   -     1       learner   9      1.5 ms"));
+  CHECK(has(text, "leader n1, term 4; voters: n1"));
+  CHECK(has(text, "n2    active  dead      -     1       learner   9      1.5 ms"));
   CHECK(has(text, "replace  n2 with n3  weight 5  zone b"));
 }
 
@@ -135,7 +135,7 @@ TEST_CASE("a lost, a slow and an unknown node are told apart") {
 TEST_CASE("a cluster without a leader says so") {
   Json cluster = three_nodes();
   cluster["metadata"]["leader"] = nullptr;
-  CHECK(has(cluster_text(cluster.dump()), "no leader is known"));
+  CHECK(has(cluster_text(cluster.dump()), "no known leader"));
 }
 
 TEST_CASE("a running change says how far it is and whom it waits for") {
@@ -145,8 +145,8 @@ TEST_CASE("a running change says how far it is and whom it waits for") {
   REQUIRE(progress.has_value());
   CHECK(progress->runs);
   CHECK(progress->line ==
-        "change 12: 2 of 10 arcs done, 3 fetch, 1 switch, 4 to come; waits for n3 to fetch 3 arcs, "
-        "n2 to hear of the change of 1 arc (it looks dead)");
+        "change 12: 2 of 10 arcs done, 3 copying, 1 switching, 4 pending; waiting for n3 to fetch "
+        "3 arcs, n2 to acknowledge the change of 1 arc (liveness: dead)");
   CHECK(has(cluster_text(cluster.dump()), progress->line));
   cluster["change"]["aborting"] = true;
   CHECK(has(cluster_text(cluster.dump()), "abort 12: "));
@@ -174,17 +174,25 @@ TEST_CASE("who waits to join is told with how others would") {
   CHECK(has(joiners_text(three_nodes().dump()), "ouro serve --join n1:7170"));
   Json cluster = three_nodes();
   cluster["staged"] = Json::array();
-  CHECK(has(joiners_text(cluster.dump()), "no node waits to join"));
+  CHECK(has(joiners_text(cluster.dump()), "no node is waiting to join"));
 }
 
 TEST_CASE("a plan shows moves, links, quorums, warnings and how to begin it") {
   const Result<std::string> text = plan_text(plan().dump());
   CHECK(has(text, "leave    n2"));
-  CHECK(has(text, "7 arcs change hands; 8 replicas are copied, 3.0 MiB, in about 1 s"));
+  CHECK(has(text, "7 arcs to move; 8 replicas to copy, 3.0 MiB, in about 1 s"));
   CHECK(has(text, "n1    n3  8         3.0 MiB"));
-  CHECK(has(text, "now: 1 for reads, 0 for writes; during it: none (quorum not met), 0"));
+  CHECK(has(text, "now: 1 for reads, 0 for writes; during the change: none (quorum not met), 0"));
   CHECK(has(text, "warning: n2 looks dead"));
   CHECK(has(text, "ouro cluster commit --plan 0123456789abcdef"));
+}
+
+TEST_CASE("counts of one are in the singular") {
+  Json small = plan();
+  small["arcs"] = 1;
+  small["replicas"] = 1;
+  CHECK(has(plan_text(small.dump()), "1 arc to move; 1 replica to copy"));
+  CHECK(has(doubling_text(R"({"arcs":8,"arcs_after":16,"nodes":1})"), "8 arcs for 1 node;"));
 }
 
 TEST_CASE("a plan says what keeps loads from following the weights") {
@@ -193,7 +201,7 @@ TEST_CASE("a plan says what keeps loads from following the weights") {
   uneven["binding"] = "none";
   CHECK(!has(plan_text(uneven.dump()), "shares:"));
   uneven["binding"] = "coarse";
-  CHECK(has(plan_text(uneven.dump()), "shares: coarse"));
+  CHECK(has(plan_text(uneven.dump()), "shares: uneven"));
   CHECK(has(plan_text(uneven.dump()), "ouro cluster double"));
 }
 
@@ -202,10 +210,10 @@ TEST_CASE("sizes that nobody knows are not told as nothing") {
   unknown["bytes"] = nullptr;
   unknown["seconds"] = nullptr;
   unknown["links"][0]["bytes"] = nullptr;
-  CHECK(has(plan_text(unknown.dump()), "8 replicas are copied, of sizes that are not known\n"));
+  CHECK(has(plan_text(unknown.dump()), "8 replicas to copy, size unknown\n"));
   CHECK(has(plan_text(unknown.dump()), "n1    n3  8         ?"));
-  CHECK(has(plan_text(unknown.dump()), "Begin it"));
-  CHECK(!has(imagined_text(unknown.dump()), "Begin it"));
+  CHECK(has(plan_text(unknown.dump()), "To apply it"));
+  CHECK(!has(imagined_text(unknown.dump()), "To apply it"));
 }
 
 TEST_CASE("what is no answer of a node is not understood") {

@@ -70,9 +70,9 @@ TEST_CASE("a configuration is read as it was written") {
 
 TEST_CASE("an unknown key is refused with its line and a suggestion") {
   CHECK(message("datadir = \"x\"\n" + smallest) ==
-        "ouro.toml line 1: there is no key \"datadir\": did you mean \"data_dir\"?");
+        "ouro.toml line 1: unknown key \"datadir\": did you mean \"data_dir\"?");
   CHECK(message(with(smallest, "host =", "hosts =")) ==
-        "ouro.toml line 7: there is no key \"hosts\": did you mean \"host\"?");
+        "ouro.toml line 7: unknown key \"hosts\": did you mean \"host\"?");
 }
 
 TEST_CASE("a value of the wrong kind or size is refused by name") {
@@ -86,8 +86,8 @@ TEST_CASE("a value of the wrong kind or size is refused by name") {
 }
 
 TEST_CASE("what is missing is named") {
-  CHECK(message("self = \"n1\"\n").find("[cluster] is missing") != std::string::npos);
-  CHECK(message(with(smallest, "self = \"n1\"", "")).find("\"self\" is missing") !=
+  CHECK(message("self = \"n1\"\n").find("missing table [cluster]") != std::string::npos);
+  CHECK(message(with(smallest, "self = \"n1\"", "")).find("missing key \"self\"") !=
         std::string::npos);
   CHECK(message(with(smallest, "self = \"n1\"", "self = \"n2\"")).find("no [[node]] has") !=
         std::string::npos);
@@ -172,9 +172,9 @@ TEST_CASE("a file without [[node]] tables and without join is a cluster of its o
 }
 
 TEST_CASE("a founder takes its description from its table alone") {
-  CHECK(message("join = [\"db1\"]\n" + smallest).find("join is for a file without [[node]]") !=
+  CHECK(message("join = [\"db1\"]\n" + smallest).find("join cannot be combined with [[node]]") !=
         std::string::npos);
-  CHECK(message("zone = \"a\"\n" + smallest).find("zone is for a file without [[node]]") !=
+  CHECK(message("zone = \"a\"\n" + smallest).find("zone cannot be combined with [[node]]") !=
         std::string::npos);
 }
 

@@ -128,7 +128,7 @@ class Words(ClusterTest):
 
     def test_a_bucket_is_listed_once_it_has_keys(self):
         self.assertEqual(self.ouro("put", "never-configured", "k", "v").returncode, 0)
-        self.assertRegex(self.ouro("bucket", "list").stdout, rb"never-configured +as the defaults")
+        self.assertRegex(self.ouro("bucket", "list").stdout, rb"never-configured +uses the defaults")
 
     def test_a_bucket_goes_out_as_lines_and_comes_in_again(self):
         for number in range(30):
@@ -204,7 +204,7 @@ class Words(ClusterTest):
     def test_a_second_demo_in_the_same_directory_is_refused(self):
         second = run_ouro("demo", "--dir", self.cluster.directory)
         self.assertEqual(second.returncode, FAILED)
-        self.assertIn(b"is running in", second.stderr)
+        self.assertIn(b"is already running in", second.stderr)
 
     def test_all_that_is_written_is_private(self):
         for path in [self.cluster.directory, *self.cluster.directory.rglob("*")]:

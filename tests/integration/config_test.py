@@ -52,7 +52,7 @@ class Reload(unittest.TestCase):
     def test_a_signal_applies_what_can_change_and_the_log_names_the_rest(self):
         self.write(read_only=True, http_names=["db.example"], drain_seconds=1, loops=1)
         self.process.send_signal(signal.SIGHUP)
-        cluster.wait_until(lambda: "configuration read again" in self.log(), 10, "the log tells it")
+        cluster.wait_until(lambda: "configuration reloaded" in self.log(), 10, "the log tells it")
         self.assertIn("restart=loops", self.log())
         self.assertEqual(self.node.put("k", b"v").status, 403)
         self.assertEqual(self.node.ask("GET", "/", headers={"Host": "db.example"}).status, 200)
@@ -67,11 +67,11 @@ class Reload(unittest.TestCase):
         told = run_ouro("config", "reload", "--node", f"127.0.0.1:{self.node.port}")
         self.assertEqual(told.returncode, 0, told.stderr)
         self.assertRegex(told.stdout, rb"log_level +info +debug")
-        self.assertRegex(told.stdout, rb"memory_mib +differs")
+        self.assertRegex(told.stdout, rb"memory_mib +changed; takes effect after a restart")
         self.assertEqual(self.setting("log_level"), "debug")
 
     def test_what_only_the_cluster_can_change_is_not_ignored_in_silence(self):
-        self.assertNotIn("otherwise", self.log())
+        self.assertNotIn("setting ignored", self.log())
         self.process.kill()
         self.process.wait()
         self.write(weight=3, zone="b")

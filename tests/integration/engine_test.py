@@ -84,7 +84,7 @@ class Engine(unittest.TestCase):
             process.communicate(timeout=30)
 
     def test_a_whole_database_verifies_and_is_not_repaired(self):
-        self.assertIn(b"every byte is what was written", self.engine("verify").stdout)
+        self.assertIn(b"no corruption found", self.engine("verify").stdout)
         report = self.json("verify")
         self.assertEqual((report["damaged"], report["damage"]), (False, []))
         self.assertGreater(report["entries"], 40)
@@ -154,7 +154,7 @@ class Engine(unittest.TestCase):
         manifest.unlink()
         self.engine("stats", code=FAILED)
         plan = self.engine("repair", "--dry-run").stdout
-        self.assertIn(b"may come back", plan)
+        self.assertIn(b"may reappear", plan)
         self.assertFalse((self.data / "lost").exists())
         refused = self.engine("repair", code=USAGE)
         self.assertIn(b"--yes", refused.stderr)

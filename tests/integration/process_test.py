@@ -242,7 +242,7 @@ class Shutdown(ProcessTest):
         server.node.disconnect()
         server.process.send_signal(signal.SIGTERM)
         self.assertEqual(server.process.wait(WAIT), 0, server.text())
-        self.assertIn("node ended", server.text())
+        self.assertIn("node stopped", server.text())
 
     def test_watches_and_event_streams_end_without_using_the_drain_time(self):
         server = self.server(loops=2)

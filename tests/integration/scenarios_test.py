@@ -159,7 +159,7 @@ class Scenarios(ClusterTest):
         log.write_bytes(content[:at] + b"?" + content[at + 1:])
         repaired = cluster.run_ouro("engine", "repair", data, "--yes")
         self.assertEqual(repaired.returncode, 0, repaired.stderr)
-        self.assertIn(b"left out", repaired.stdout)
+        self.assertIn(b"after a corrupt region", repaired.stdout)
         self.cluster.start_node(third.name)
         for query in ("?r=1", "?r=3"):
             for number, value in enumerate(values):

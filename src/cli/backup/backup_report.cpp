@@ -2,6 +2,7 @@
 
 #include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "runtime/time_text.hpp"
@@ -13,10 +14,6 @@
 
 namespace ouro::cli {
 namespace {
-
-std::string with_noun(std::uint64_t count, const char* noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
 
 Json summary_json(const backup::Summary& summary) {
   if (summary.started == 0) return Json{{"id", summary.id}};  // its manifest is unreadable

@@ -328,7 +328,7 @@ void add_token_commands(CLI::App& app, Chosen& chosen) {
            })
       .add_option("--user", group.arguments->name, "Only the tokens of this user")
       ->type_name("USER");
-  group.add("revoke", "ID", "Revoke a token for good", "  ouro token revoke 5f1c0a7be2d94c38",
+  group.add("revoke", "ID", "Revoke a token permanently", "  ouro token revoke 5f1c0a7be2d94c38",
             run_token_revoke);
   group
       .add_local("generate", "Write a new admin token for admin_token_file; needs no node",

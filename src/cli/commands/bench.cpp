@@ -60,7 +60,7 @@ int fill(const BenchArguments& arguments, const client::LoadOptions& measured,
   options.duration = std::chrono::hours(24);
   options.warm_up = {};
   options.rate = 0;
-  Progress progress("writes keys", arguments.keys);
+  Progress progress("loading keys", arguments.keys);
   options.progress = [&](const client::LoadResult& so_far) { progress.set(so_far.operations()); };
   std::uint64_t key = 0;
   const auto next = [&]() -> std::optional<client::Operation> {
@@ -135,7 +135,9 @@ std::string text_of(const Json& document) {
   if (const auto late = document.at("unfinished").get<std::uint64_t>();
       late > document.at("connections").get<std::uint64_t>())
     text += fmt::format(
-        "\n{} were due and not answered in time: the rate is more than it carries\n", late);
+        "\n{} scheduled operations did not complete in time: the cluster cannot sustain this "
+        "rate\n",
+        late);
   return text;
 }
 
@@ -146,7 +148,7 @@ std::string compared(const Json& now, const std::string& file) {
   if (!before.is_object() || !before.contains("ops_per_s"))
     return file + " is not a result of ouro bench --json\n";
   std::string text =
-      fmt::format("\nto {}: {:.2f}x operations/s", file,
+      fmt::format("\ncompared with {}: {:.2f}x operations/s", file,
                   now.at("ops_per_s").get<double>() / before.at("ops_per_s").get<double>());
   const Json operations = now.value("operations", Json::object());
   for (const auto& [operation, times] : operations.items()) {
@@ -182,7 +184,7 @@ int bench(const BenchArguments& arguments) {
   if (arguments.uniform) mix.keys = client::KeyChoice::uniform;
   client::Workload workload(mix, arguments.keys, seed);
   const auto next = [&]() -> std::optional<client::Operation> { return workload.next(); };
-  Progress progress("measures, in seconds", arguments.seconds);
+  Progress progress("measuring (seconds)", arguments.seconds);
   options.progress = [&progress, seconds = std::uint64_t{0}](const client::LoadResult&) mutable {
     progress.set(++seconds);  // it is called every second
   };

@@ -13,6 +13,7 @@
 #include <charconv>
 #include <optional>
 #include "cli/commands/used_buckets.hpp"
+#include "cli/plural.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -37,10 +38,10 @@ std::string value_text(const Json& value) {
 
 /// "to n=2 r=quorum w=quorum, 31 of 256 arcs are there"
 std::string change_text(const Json& change) {
-  std::string text = change.at("aborting").get<bool>() ? "back to" : "to";
+  std::string text = change.at("aborting").get<bool>() ? "rolling back to" : "to";
   for (const char* const name : {"n", "r", "w"})
     text += fmt::format(" {}={}", name, value_text(change.at(name)));
-  return text + fmt::format(", {} of {} arcs are there", value_text(change.at("arcs_done")),
+  return text + fmt::format(", {} of {} arcs done", value_text(change.at("arcs_done")),
                             value_text(change.at("arcs")));
 }
 
@@ -82,7 +83,7 @@ std::string list_text(const Json& document, const std::set<std::string>& used) {
   add("(defaults)", document.at("defaults"));
   for (const Json& bucket : document.at("buckets")) add(bucket.at("name"), bucket);
   for (const std::string& name : unconfigured(document, used))
-    rows.push_back({name, "as the defaults"});
+    rows.push_back({name, "uses the defaults"});
   return aligned(rows);
 }
 
@@ -140,7 +141,7 @@ int set_bucket(const BucketArguments& arguments) {
   if (!present || !present->ok()) return tell_failure(present, false);
   Json properties = Json::parse(present->body, nullptr, false);
   if (!properties.is_object())
-    return tell_failure(Error{ErrorCode::corruption, "no answer of a node"}, false);
+    return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
   for (const char* const told : {"name", "configured", "change", "warnings", "as_of", "epoch"})
     properties.erase(told);
   if (changes.contains("conflict") && changes.at("conflict") == "strong")
@@ -165,8 +166,8 @@ int say_what_truncates(const BucketArguments& arguments, bool* has_keys = nullpt
     const std::size_t keys = page.value("items", Json::array()).size();
     const bool more = page.value("more", false);
     if (has_keys != nullptr) *has_keys = more || keys > 0;
-    return fmt::format("{}{} key{} of {} would be deleted\n", more ? "more than " : "", keys,
-                       keys == 1 ? "" : "s", arguments.name);
+    return fmt::format("{}{} of {} would be deleted\n", more ? "more than " : "",
+                       with_noun(keys, "key"), arguments.name);
   });
 }
 
@@ -211,7 +212,7 @@ int truncate_bucket(const BucketArguments& arguments) {
   if (arguments.dry_run) return say_what_truncates(arguments);
   if (const auto held = held_back(arguments)) return *held;
   return ask_and_print(arguments.reach, {"DELETE", target_of(arguments.name) + "?keep=properties"},
-                       [&](const Json&) { return arguments.name + " has no keys any more\n"; });
+                       [&](const Json&) { return arguments.name + " was truncated\n"; });
 }
 
 }  // namespace

@@ -155,7 +155,7 @@ std::optional<int> refused_to_commit(const ClusterCommand& command, client::Clie
   const Result<std::string> text = plan_text(plan->body);
   if (!text) return print(text);
   say(*text);
-  if (agreed("Begin it?")) return std::nullopt;
+  if (agreed("Commit this plan?")) return std::nullopt;
   say("nothing was changed");
   return failed;
 }
@@ -175,7 +175,7 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
               "pass --yes to confirm");
     return wrong_usage;
   }
-  if (!command.yes && !agreed("Do it?")) return failed;
+  if (!command.yes && !agreed("Double the number of arcs?")) return failed;
   ClusterCommand exactly = command;
   exactly.arcs = Json::parse(before->body).at("arcs_after").get<std::uint32_t>();
   const Result<client::Answer> doubled = ask(client, request_of(exactly), timeout);
@@ -192,7 +192,7 @@ std::string next_step(What what) {
       return "ouro cluster status lists the remaining staged changes";
     case What::commit:
     case What::abort:
-      return "follow it: ouro cluster status -f";
+      return "to follow the progress: ouro cluster status -f";
     default:
       return "no data moves yet; review the change with ouro cluster plan";
   }

@@ -1,5 +1,6 @@
 #include "cli/commands/cluster_report.hpp"
 
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 
 #include <fmt/format.h>
@@ -64,7 +65,7 @@ std::string round_trip_of(const Json& member) {
 }
 
 std::string member_table(const Json& cluster) {
-  Rows rows{{"NODE", "STATUS", "LOOKS", "ZONE", "WEIGHT", "METADATA", "EPOCH", "RTT", "BOOT",
+  Rows rows{{"NODE", "STATUS", "LIVENESS", "ZONE", "WEIGHT", "METADATA", "EPOCH", "RTT", "BOOT",
              "HTTP", "PEER", "VERSION", "MAX-LEVEL"}};
   for (const Json& member : cluster.at("members")) {
     const std::string name = member.at("name");
@@ -93,8 +94,7 @@ std::string feature_level_line(const Json& cluster) {
   if (common.value_or(level) <= level) return fmt::format("feature level {}\n", level);
   return fmt::format(
       "feature level {}; all nodes support {}: `ouro cluster feature-level {}` raises it, and "
-      "rules "
-      "out a downgrade\n",
+      "prevents a downgrade\n",
       level, *common, *common);
 }
 
@@ -116,23 +116,22 @@ std::string action_lines(const Json& actions) {
   return text;
 }
 
-std::string arcs_of(const Json& count) {
-  return number_of(count) + (count == 1 ? " arc" : " arcs");
-}
+std::string arcs_of(const Json& count) { return with_noun(count.get<std::uint64_t>(), "arc"); }
 
 std::string waits_text(const Json& waits) {
   std::string text;
   for (const Json& wait : waits) {
     const std::string node = name_of(wait.at("node"));
     const std::string state = wait.at("state");
-    text += text.empty() ? "; waits for " : ", ";
+    text += text.empty() ? "; waiting for " : ", ";
     if (wait.at("for") == "hints") {
-      text += node + " to hand on what it keeps for others";
+      text += node + " to deliver its hints";
     } else {
-      const char* const what = wait.at("for") == "data" ? "to fetch" : "to hear of the change of";
+      const char* const what =
+          wait.at("for") == "data" ? "to fetch" : "to acknowledge the change of";
       text += fmt::format("{} {} {}", node, what, arcs_of(wait.at("arcs")));
     }
-    if (state != "alive") text += " (it looks " + state + ")";
+    if (state != "alive") text += " (liveness: " + state + ")";
   }
   return text;
 }
@@ -143,7 +142,7 @@ std::string change_line(const Json& change) {
   std::string whose;
   if (const auto bucket = change.find("bucket"); bucket != change.end() && bucket->is_string())
     whose = *bucket == "" ? " of the defaults" : " of bucket " + bucket->get<std::string>();
-  return fmt::format("{} {}{}: {} of {} arcs done, {} fetch, {} switch, {} to come{}",
+  return fmt::format("{} {}{}: {} of {} arcs done, {} copying, {} switching, {} pending{}",
                      change.at("aborting").get<bool>() ? "abort" : "change",
                      number_of(change.at("id")), whose, number_of(phases.at("after")),
                      number_of(change.at("arcs")), number_of(phases.at("write_both")),
@@ -155,9 +154,9 @@ std::string group_line(const Json& group) {
   const Json& leader = group.at("leader");
   std::string line =
       leader.is_string()
-          ? fmt::format("metadata: {} leads in term {}; voters: {}", leader.get<std::string>(),
+          ? fmt::format("metadata: leader {}, term {}; voters: {}", leader.get<std::string>(),
                         number_of(group.at("term")), joined(group.at("voters")))
-          : fmt::format("metadata: no leader is known; voters: {}", joined(group.at("voters")));
+          : fmt::format("metadata: no known leader; voters: {}", joined(group.at("voters")));
   const std::string problem = group.at("problem");
   return problem.empty() ? line : line + "\nmetadata: " + problem;
 }
@@ -192,7 +191,8 @@ std::string quorum_lines(const Json& quorums) {
   std::string text;
   for (const Json& quorum : quorums)
     text += fmt::format(
-        "n={}: nodes that may fail now: {} for reads, {} for writes; during it: {}, {}\n",
+        "n={}: node failures tolerated now: {} for reads, {} for writes; during the change: {}, "
+        "{}\n",
         number_of(quorum.at("n")), failures_text(quorum.at("reads_before")),
         failures_text(quorum.at("writes_before")), failures_text(quorum.at("reads_during")),
         failures_text(quorum.at("writes_during")));
@@ -209,19 +209,18 @@ std::string binding_line(const Json& plan) {
     return "shares: limited by the spread of replicas over nodes and any zones, which takes "
            "priority over weights\n";
   if (binding == "coarse")
-    return "shares: coarse, as there are few arcs for so many nodes (see: ouro cluster double)\n";
+    return "shares: uneven, because there are too few arcs per node (see: ouro cluster double)\n";
   return "";
 }
 
 std::string plan_lines(const Json& plan) {
-  std::string text = fmt::format("plan {}  of epoch {}\n{}\n", plan.at("hash").get<std::string>(),
+  std::string text = fmt::format("plan {}  epoch {}\n{}\n", plan.at("hash").get<std::string>(),
                                  number_of(plan.at("epoch")), action_lines(plan.at("actions")));
   const Json& seconds = plan.at("seconds");
-  text += fmt::format(
-      "{} arcs change hands; {} replicas are copied, {}{}\n\n", number_of(plan.at("arcs")),
-      number_of(plan.at("replicas")),
-      plan.at("bytes").is_number() ? bytes_of(plan.at("bytes")) : "of sizes that are not known",
-      seconds.is_number() ? ", in about " + number_of(seconds) + " s" : "");
+  text += fmt::format("{} to move; {} to copy, {}{}\n\n", arcs_of(plan.at("arcs")),
+                      with_noun(plan.at("replicas").get<std::uint64_t>(), "replica"),
+                      plan.at("bytes").is_number() ? bytes_of(plan.at("bytes")) : "size unknown",
+                      seconds.is_number() ? ", in about " + number_of(seconds) + " s" : "");
   text += node_plan_table(plan.at("nodes")) + binding_line(plan) + "\n" +
           link_table(plan.at("links")) + quorum_lines(plan.at("quorums"));
   for (const Json& warning : plan.at("warnings"))
@@ -234,7 +233,7 @@ std::string plan_lines(const Json& plan) {
 Result<std::string> cluster_text(std::string_view json) try {
   const Json cluster = Json::parse(json);
   std::string text = fmt::format(
-      "cluster {}  epoch {}  as {} sees it\n{}\n{}\n{}", cluster.at("cluster").get<std::string>(),
+      "cluster {}  epoch {}  reported by {}\n{}\n{}\n{}", cluster.at("cluster").get<std::string>(),
       number_of(cluster.at("epoch")), name_of(cluster.at("self")),
       group_line(cluster.at("metadata")), feature_level_line(cluster), member_table(cluster));
   const Json& staged = cluster.at("staged");
@@ -264,22 +263,22 @@ Result<std::string> joiners_text(std::string_view json) try {
   Json joins = Json::array();
   for (const Json& action : cluster.at("staged"))
     if (action.at("action") == "join" || action.at("action") == "replace") joins.push_back(action);
-  std::string text = joins.empty() ? "no node waits to join\n" : action_lines(joins);
+  std::string text = joins.empty() ? "no node is waiting to join\n" : action_lines(joins);
   const Json& members = cluster.at("members");
   if (members.empty()) return not_understood();
-  return text +
-         fmt::format(
-             "\nTo add a node, on its machine: ouro serve --join {} --data-dir DIR\n"
-             "(on another machine: with --bind ITS-ADDRESS, and --security-dir or --insecure)\n"
-             "Then: ouro cluster plan\n",
-             members.front().at("peer").get<std::string>());
+  return text + fmt::format(
+                    "\n"
+                    "To add a node, run: ouro serve --join {} --data-dir DIR\n"
+                    "(on another machine, add --bind ADDRESS, and --security-dir or --insecure)\n"
+                    "Then: ouro cluster plan\n",
+                    members.front().at("peer").get<std::string>());
 } catch (const Json::exception&) {
   return not_understood();
 }
 
 Result<std::string> plan_text(std::string_view json) try {
   const Json plan = Json::parse(json);
-  return plan_lines(plan) + "\nBegin it: ouro cluster commit --plan " +
+  return plan_lines(plan) + "\nTo apply it: ouro cluster commit --plan " +
          plan.at("hash").get<std::string>() + "\n";
 } catch (const Json::exception&) {
   return not_understood();
@@ -301,9 +300,9 @@ Result<std::string> applied_text(std::string_view json) try {
 Result<std::string> doubling_text(std::string_view json) try {
   const Json doubling = Json::parse(json);
   return fmt::format(
-      "There are {} arcs for {} nodes; there would be {}.\n"
-      "No data moves. Each owner keeps both halves of what it has. Arcs are never joined again.\n",
-      number_of(doubling.at("arcs")), number_of(doubling.at("nodes")),
+      "The ring has {} for {}; doubling gives {}.\n"
+      "No data moves: each owner keeps both halves of its arcs. This cannot be undone.\n",
+      arcs_of(doubling.at("arcs")), with_noun(doubling.at("nodes").get<std::uint64_t>(), "node"),
       number_of(doubling.at("arcs_after")));
 } catch (const Json::exception&) {
   return not_understood();
@@ -328,7 +327,8 @@ Result<ChangeProgress> change_progress(std::string_view json) try {
   const Json cluster = Json::parse(json);
   const Json& change = cluster.at("change");
   if (!change.is_object())
-    return ChangeProgress{false, "no change runs (epoch " + number_of(cluster.at("epoch")) + ")"};
+    return ChangeProgress{
+        false, "no topology change in progress (epoch " + number_of(cluster.at("epoch")) + ")"};
   return ChangeProgress{true, change_line(change)};
 } catch (const Json::exception&) {
   return not_understood();

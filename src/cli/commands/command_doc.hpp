@@ -15,8 +15,8 @@
 namespace ouro::cli {
 
 constexpr std::string_view exit_codes =
-    "0 ok, 1 failed, 2 wrong usage, 3 not found, 4 conflict, 5 unavailable, 6 the outcome of a "
-    "write is not known, 7 access denied";
+    "0 ok, 1 failed, 2 usage error, 3 not found, 4 conflict, 5 unavailable, 6 write outcome "
+    "unknown, 7 access denied";
 
 struct OptionDoc {
   std::vector<std::string> names;  ///< "-f", "--follow"; of an argument one, such as "BUCKET".

@@ -165,7 +165,7 @@ std::string node_rows(const Json& document, std::vector<std::string> heading,
   for (const Json& node : document.at("nodes")) {
     const std::string name = node.at("node");
     if (node.value("stale", false)) {
-      rows.push_back({name, "? " + node.value("error", "no answer")});
+      rows.push_back({name, "? " + node.value("error", "no response")});
       continue;
     }
     for (std::vector<std::string>& row : rows_of(node)) {

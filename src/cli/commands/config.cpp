@@ -29,7 +29,7 @@ int show(const ConfigArguments& arguments) {
     return done;
   }
   std::vector<std::vector<std::string>> rows{{"SETTING", "VALUE"}};
-  if (arguments.origin) rows.front().emplace_back("FROM");
+  if (arguments.origin) rows.front().emplace_back("SOURCE");
   for (const Setting& setting : settings()) {
     const std::string value = displayed(setting, setting.show(*config));
     rows.push_back({std::string(setting.name), value.empty() ? "-" : value});
@@ -49,22 +49,21 @@ int check_file(ConfigArguments arguments) {
     say_error(config.error().message, "ouro config sample lists the valid settings");
     return failed;
   }
-  say(arguments.file + " is fine");
+  say(arguments.file + " is valid");
   return done;
 }
 
 std::string reload_table(const Json& document) {
-  return node_rows(document, {"SETTING", "WAS", "IS"}, [](const Json& node) {
+  return node_rows(document, {"SETTING", "OLD", "NEW"}, [](const Json& node) {
     std::vector<std::vector<std::string>> rows;
     for (const Json& change : node.value("changed", Json::array()))
       rows.push_back({change.value("name", ""), change.value("from", ""), change.value("to", "")});
     for (const Json& name : node.value("restart", Json::array()))
-      rows.push_back(
-          {name.get<std::string>(), "differs, and changes when the node is started again"});
+      rows.push_back({name.get<std::string>(), "changed; takes effect after a restart"});
     // Settings may have been applied although the master keys were not reloaded.
     if (node.contains("error") && rows.empty())
-      rows.push_back({"-", "refused", "all stays as it was"});
-    if (rows.empty()) rows.push_back({"-", "nothing has changed"});
+      rows.push_back({"-", "rejected", "the previous settings remain in effect"});
+    if (rows.empty()) rows.push_back({"-", "no changes"});
     return rows;
   });
 }

@@ -60,7 +60,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     if (const std::string hint = access_hint(answer); !hint.empty())
       findings.push_back({Grade::problem, "no access to the cluster: " + why, hint});
     else
-      findings.push_back({Grade::problem, "no node answers: " + why,
+      findings.push_back({Grade::problem, "no node responded: " + why,
                           "start a node, or pass --node to connect to another"});
     return;
   }
@@ -89,7 +89,7 @@ void look_at_limits(Findings& findings) {
     findings.push_back(
         {Grade::warning,
          fmt::format("a node started from this shell may open only {} files", files.rlim_cur),
-         "ulimit -n 65536, or LimitNOFILE= of the service"});
+         "raise the limit with ulimit -n 65536, or with LimitNOFILE= in the systemd unit"});
 }
 
 /// Synced writes decide how fast acknowledged writes can be.
@@ -112,7 +112,8 @@ void look_at_disk(const std::string& directory, Findings& findings) {
                         "the data directory must belong to the user that runs ouro"});
     return;
   }
-  const std::string what = fmt::format("a small synced file takes {:.1f} ms in {}", ms, directory);
+  const std::string what =
+      fmt::format("writing and syncing a small file takes {:.1f} ms in {}", ms, directory);
   if (ms < slow_ms)
     findings.push_back({Grade::fine, what});
   else
@@ -167,8 +168,8 @@ int bundle(const DoctorArguments& arguments) {
   net::PosixFileSystem files;
   const Status written = replace_file(files, arguments.file, archive);
   if (!written) return tell_failure(written.error(), false);
-  say(fmt::format("{} of {} documents are in {}; it has no values{}", answered, targets.size(),
-                  arguments.file, arguments.with_keys ? "" : " and no keys"));
+  say(fmt::format("wrote {} of {} documents to {}; the archive contains no values{}", answered,
+                  targets.size(), arguments.file, arguments.with_keys ? "" : " and no keys"));
   return done;
 }
 

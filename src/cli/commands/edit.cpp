@@ -221,7 +221,7 @@ std::int64_t choose(const EditArguments& arguments, const KeyRevision& revision)
                     api::is_utf8(values[i].bytes) ? escaped(values[i].bytes) : "(not text)"));
   if (arguments.take) return *arguments.take;
   if (!is_terminal(standard_input)) return 0;
-  fmt::print(stderr, "Which one stays? [1-{}, e to edit them into one] ", values.size());
+  fmt::print(stderr, "Keep which value? [1-{}, or e to merge them in the editor] ", values.size());
   std::fflush(stderr);
   char line[16] = "";
   if (std::fgets(line, sizeof line, stdin) == nullptr) return 0;

@@ -83,7 +83,7 @@ int run_verify(FileSystem& files, const EngineCommand& command) {
   const nlohmann::ordered_json report = verify_json(command.directory, *survey);
   if (!print_all(command.json ? report.dump() + "\n" : verify_text(report))) return failed;
   if (survey->damage.empty()) return done;
-  say_error(command.directory + " is damaged",
+  say_error(command.directory + " is corrupt",
             command_line(command, "repair", command.directory) +
                 " --dry-run shows what can be recovered; other replicas may hold a complete copy");
   return failed;
@@ -100,8 +100,8 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
   const std::string& directory = command.directory;
   if (error.code == ErrorCode::not_found && is_node_directory(files, directory)) {
     const char* const word = word_of(command.what);
-    say_error(directory + " is a node's directory and holds two databases",
-              "name one: " + command_line(command, word, directory + "/data") + ", or " +
+    say_error(directory + " is a node's data directory, which contains two databases",
+              "specify one: " + command_line(command, word, directory + "/data") + ", or " +
                   command_line(command, word, directory + "/meta"));
     return wrong_usage;
   }

@@ -2,6 +2,7 @@
 #include "cli/commands/engine_commands.hpp"
 #include "cli/commands/engine_report.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "engine/offline/repair.hpp"
@@ -52,7 +53,7 @@ int run_repair(FileSystem& files, const EngineCommand& command) {
               "pass --yes to confirm, or --dry-run to show the plan");
     return wrong_usage;
   }
-  if (!command.yes && !agreed("Repair it?")) {
+  if (!command.yes && !agreed("Repair the database?")) {
     say("nothing was changed");
     return failed;
   }
@@ -60,9 +61,9 @@ int run_repair(FileSystem& files, const EngineCommand& command) {
   const auto report = engine::repair(files, command.directory, options);
   if (!report) return tell_engine_error(files, command, report.error());
   if (command.json) return show(command, *report) ? done : failed;
-  say(fmt::format("repaired: {} table files kept, {} written; what was replaced is in {}/{}",
-                  report->files_kept, report->files_written, command.directory,
-                  engine::lost_directory));
+  say(fmt::format("repaired: {} kept, {} written; the replaced files are in {}/{}",
+                  with_noun(report->files_kept, "table file"), report->files_written,
+                  command.directory, engine::lost_directory));
   return done;
 }
 

@@ -1,5 +1,6 @@
 #include "cli/commands/engine_report.hpp"
 
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
@@ -123,10 +124,10 @@ std::string stats_text(const Json& stats) {
       rows.push_back({table.at("name"), order, number(level.at("level")), number(level.at("files")),
                       number(level.at("bytes")), number(level.at("entries"))});
   }
-  return fmt::format("database {}  {}  last sequence {}  {} changes only in the log\n\n{}\n{}",
+  return fmt::format("database {}  {}  last sequence {}  {} only in the log\n\n{}\n{}",
                      stats.at("identity").get<std::string>(),
                      stats.at("manifest").get<std::string>(), number(stats.at("last_sequence")),
-                     number(stats.at("log_changes")), aligned(rows),
+                     with_noun(stats.at("log_changes"), "change"), aligned(rows),
                      segment_table(stats.at("log_segments")));
 }
 
@@ -159,13 +160,13 @@ std::string verify_text(const Json& report) {
   for (const Json& file : report.at("table_files"))
     rows.push_back({file.at("file"), file.at("state"), file.at("table"), number(file.at("level")),
                     number(file.at("bytes")), number(file.at("entries"))});
-  const std::string found =
-      report.at("damaged").get<bool>() ? "damaged" : "every byte is what was written";
-  return fmt::format("{}\n{}{}{}\n{}: {} entries in {} table files, {} changes in the log\n",
-                     aligned(rows), segment_table(report.at("log_segments")),
-                     lines(report, "notes", "notes"), lines(report, "damage", "damage"), found,
-                     number(report.at("entries")), report.at("table_files").size(),
-                     number(report.at("log_changes")));
+  const std::string found = report.at("damaged").get<bool>() ? "corrupt" : "no corruption found";
+  return fmt::format("{}\n{}{}{}\n{}: {} in {}, {} in the log\n", aligned(rows),
+                     segment_table(report.at("log_segments")), lines(report, "notes", "notes"),
+                     lines(report, "damage", "corruption"), found,
+                     with_noun(report.at("entries"), "entry", "entries"),
+                     with_noun(report.at("table_files").size(), "table file"),
+                     with_noun(report.at("log_changes"), "change"));
 }
 
 Json repair_json(const std::string& directory, const engine::RepairReport& report) {
@@ -186,26 +187,30 @@ Json repair_json(const std::string& directory, const engine::RepairReport& repor
 std::string repair_text(const Json& report) {
   const std::string method = report.at("method");
   const bool is_done = report.at("done");
-  if (method == "none") return "nothing is damaged: there is nothing to repair\n";
+  if (method == "none") return "no corruption found; there is nothing to repair\n";
   const std::string how =
       method == "replace"
-          ? "the manifest is right: only what is damaged is written anew"
-          : "no manifest tells what counts: everything readable is merged into new files. Keys "
-            "that were removed or replaced shortly before the damage may come back";
-  const std::string left_out = number(report.at("changes_left_out"));
-  std::string text = lines(report, "damage", "damage").substr(1) + lines(report, "notes", "notes");
+          ? "the manifest is intact, so only the corrupt files are rewritten"
+          : "there is no usable manifest, so all readable data is merged into new files. Keys that "
+            "were deleted or overwritten shortly before the corruption may reappear";
+  const std::uint64_t left_out = report.at("changes_left_out");
+  std::string text =
+      lines(report, "damage", "corruption").substr(1) + lines(report, "notes", "notes");
   text += fmt::format(
-      "\n{}\n  method         {}: {}\n  kept as it is  {} table files\n  readable       {} entries "
-      "in "
-      "table files, {} changes in the log\n",
-      is_done ? "done" : "plan", method, how, number(report.at("files_kept")),
-      number(report.at("entries_kept")), number(report.at("changes_kept")));
+      "\n{}\n"
+      "  method         {}: {}\n"
+      "  unchanged      {}\n"
+      "  readable       {} in table files, {} in the log\n",
+      is_done ? "done" : "plan", method, how, with_noun(report.at("files_kept"), "table file"),
+      with_noun(report.at("entries_kept"), "entry", "entries"),
+      with_noun(report.at("changes_kept"), "change"));
   if (is_done)
-    text += fmt::format("  written        {} table files\n", number(report.at("files_written")));
-  if (left_out != "0")
-    text += "  left out       " + left_out +
-            " changes that lie behind damage in the log; --salvage takes them\n";
-  text += fmt::format("  to {}/{}\n", report.at("directory").get<std::string>(),
+    text +=
+        fmt::format("  written        {}\n", with_noun(report.at("files_written"), "table file"));
+  if (left_out != 0)
+    text += "  skipped        " + with_noun(left_out, "change") +
+            " after a corrupt region of the log; pass --salvage to recover such changes\n";
+  text += fmt::format("  set aside in   {}/{}\n", report.at("directory").get<std::string>(),
                       engine::lost_directory);
   for (const Json& name : report.at("moved")) text += "    " + name.get<std::string>() + "\n";
   return text;

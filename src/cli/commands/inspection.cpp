@@ -74,7 +74,7 @@ Render list_of(std::string list, std::vector<std::string> names) {
       return rows;
     };
     const std::string text = node_rows(document, std::move(heading), rows_of);
-    return text.empty() ? "none yet\n" : text;
+    return text.empty() ? "none recorded\n" : text;
   };
 }
 

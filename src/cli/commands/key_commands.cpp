@@ -72,7 +72,7 @@ bool denies_access(const client::Answer& answer) {
 std::string next_step(const client::Answer& answer, const KeyCommand& command) {
   if (std::string hint = access_hint(answer); !hint.empty()) return hint;
   if (answer.indeterminate)
-    return "the write may or may not have happened: read the key before you repeat it";
+    return "the write may or may not have been applied: read the key before retrying";
   if (answer.code == "quorum_not_met")
     return fmt::format("retry with {} 1, or see: ouro ring locate {} {}",
                        command.what == KeyCommand::What::get ? "-r" : "-w",
@@ -146,9 +146,10 @@ int report(const Result<client::Answer>& answer, const KeyCommand& command) {
   const bool writes = command.what != KeyCommand::What::get;
   const int code = exit_code_of(answer, writes);
   if (!answer) {
-    say_error(answer.error().message, code == indeterminate
-                                          ? "the write may or may not have happened: read the key"
-                                          : access_hint(answer));
+    say_error(answer.error().message,
+              code == indeterminate
+                  ? "the write may or may not have been applied: read the key before retrying"
+                  : access_hint(answer));
     return code;
   }
   if (command.json) return write_out(answer_json(*answer, !writes)) ? code : failed;

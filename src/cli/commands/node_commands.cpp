@@ -37,7 +37,7 @@ struct LogArguments {
 };
 
 std::string config_text(const Json& document) {
-  return node_rows(document, {"SETTING", "VALUE", "FROM"}, [](const Json& node) {
+  return node_rows(document, {"SETTING", "VALUE", "SOURCE"}, [](const Json& node) {
     Rows rows;
     for (const Json& setting : node.at("settings"))
       rows.push_back({setting.at("name"), setting.at("value").get<std::string>(),
@@ -47,7 +47,7 @@ std::string config_text(const Json& document) {
 }
 
 std::string history_text(const Json& document) {
-  return node_rows(document, {"SAW", "SINCE", "AS"}, [](const Json& node) {
+  return node_rows(document, {"PEER", "SINCE", "LIVENESS"}, [](const Json& node) {
     Rows rows;
     for (const Json& member : node.at("members"))
       for (const Json& seen : member.at("seen")) {

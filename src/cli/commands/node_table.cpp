@@ -51,9 +51,9 @@ std::vector<std::string> row_of(const Json& node) {
 }  // namespace
 
 std::string node_table(const Json& overview) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "STATE", "ZONE", "SHARE", "HINTS OWED",
+  std::vector<std::vector<std::string>> rows{{"NODE", "STATE", "ZONE", "SHARE", "PENDING HINTS",
                                               "OPS/S", "GET P99", "PUT P99", "DISK FREE", "MEMORY",
-                                              "UP"}};
+                                              "UPTIME"}};
   for (const Json& node : overview.at("nodes")) rows.push_back(row_of(node));
   return aligned(rows);
 }

@@ -1,6 +1,7 @@
 // What goes on between nodes: hints, anti-entropy, transfers.
 #include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 
 #include <fmt/format.h>
@@ -32,12 +33,12 @@ std::string hints_text(const Json& document) {
   const auto count = document.value("hints", std::uint64_t{0});
   const std::string total =
       fmt::format("{}{}\n",
-                  count == 0 ? "no hints wait: every node has the writes meant for it"
-                             : fmt::format("{} hints wait for their nodes, {}", count,
+                  count == 0 ? "no pending hints"
+                             : fmt::format("{}, {}", with_noun(count, "pending hint"),
                                            size_text(document.value("bytes", std::uint64_t{0}))),
                   document.value("paused", false) ? "; delivery is paused" : "");
-  return total +
-         node_rows(document, {"FOR", "HINTS", "BYTES", "OLDEST", "STATE", "LAST ERROR"}, rows_of);
+  return total + node_rows(document, {"TARGET", "HINTS", "BYTES", "OLDEST", "STATE", "LAST ERROR"},
+                           rows_of);
 }
 
 std::string repair_text(const Json& document) {
@@ -46,19 +47,20 @@ std::string repair_text(const Json& document) {
     return Rows{
         {count_of(node, "differing_arcs"), differs ? age_of(node, "oldest_missing_seconds") : "-",
          count_of(node, "rounds_total"), count_of(node, "keys_repaired_total"),
-         count_of(node, "arcs_to_hand_over"), node.value("paused", false) ? "paused" : "runs"}};
+         count_of(node, "arcs_to_hand_over"), node.value("paused", false) ? "paused" : "running"}};
   };
   return node_rows(
-      document, {"ARCS THAT DIFFER", "SINCE", "ROUNDS", "KEYS REPAIRED", "TO HAND OVER", "STATE"},
+      document, {"DIFFERING ARCS", "SINCE", "ROUNDS", "KEYS REPAIRED", "ARCS TO HAND OFF", "STATE"},
       rows_of);
 }
 
 /// The running change, from /v1/transfers.
 std::string change_text(const Json& document) {
-  if (document.value("change", Json()).is_null()) return "no change runs\n";
-  std::string text = "a change runs (ouro cluster status -f)";
+  if (document.value("change", Json()).is_null()) return "no topology change in progress\n";
+  std::string text = "topology change in progress (see: ouro cluster status -f)";
   const Json remaining = document.value("remaining", Json::object());
-  if (remaining.value("arcs", 0) > 0) text += "; left are " + count_of(remaining, "arcs") + " arcs";
+  if (const unsigned arcs = remaining.value("arcs", 0U); arcs > 0)
+    text += "; remaining: " + with_noun(arcs, "arc");
   if (const Json bytes = remaining.value("bytes", Json()); bytes.is_number())
     text += ", " + size_text(bytes.get<std::uint64_t>());
   if (const std::string time = age_of(remaining, "seconds"); time != "-") text += ", about " + time;
@@ -79,8 +81,8 @@ std::string incoming_text(const Json& document) {
     return rows;
   };
   const std::string text =
-      node_rows(document, {"ARC", "FROM", "KEYS", "BYTES", "FOR", "PROBLEM"}, rows_of);
-  return text.empty() ? "nothing is on its way\n" : text;
+      node_rows(document, {"ARC", "FROM", "KEYS", "BYTES", "ELAPSED", "PROBLEM"}, rows_of);
+  return text.empty() ? "no transfers in progress\n" : text;
 }
 
 int show_transfers(const Reach& reach) {
@@ -125,9 +127,9 @@ void add_hints(CLI::App& app, Chosen& chosen) {
     return ask_and_print(arguments->reach, {"GET", "/v1/hints"}, hints_text);
   });
   add_switch(group, chosen, arguments, "pause", "Pause hint delivery", "/v1/hints/pause",
-             "delivery is paused: ouro hints resume goes on");
+             "hint delivery is paused; to continue, run ouro hints resume");
   add_switch(group, chosen, arguments, "resume", "Resume hint delivery", "/v1/hints/resume",
-             "hints are delivered");
+             "hint delivery is resumed");
   CLI::App& sync = add_command(
       group, "sync", "Wait until a node has received all writes that are now pending for it",
       "  ouro hints sync n3 --timeout 1m");
@@ -136,7 +138,7 @@ void add_hints(CLI::App& app, Chosen& chosen) {
   on_chosen(sync, chosen, [arguments] {
     const Json body{{"target", arguments->target}, {"timeout_ms", arguments->reach.timeout_ms}};
     return ask_and_print(arguments->reach, Request::post("/v1/hints/sync", body), [&](const Json&) {
-      return arguments->target + " has everything that the others had\n";
+      return arguments->target + " has received all hints that were pending for it\n";
     });
   });
 }
@@ -156,11 +158,11 @@ void add_repair(CLI::App& app, Chosen& chosen) {
   });
   const std::string path = "/v1/anti-entropy";
   add_switch(group, chosen, arguments, "run", "Run anti-entropy on all arcs now", path + "/run",
-             "all arcs are compared: ouro repair status shows what differs");
+             "anti-entropy started on all arcs; ouro repair status shows the progress");
   add_switch(group, chosen, arguments, "pause", "Pause anti-entropy", path + "/pause",
-             "anti-entropy is paused: ouro repair resume goes on");
+             "anti-entropy is paused; to continue, run ouro repair resume");
   add_switch(group, chosen, arguments, "resume", "Resume anti-entropy", path + "/resume",
-             "anti-entropy runs");
+             "anti-entropy is resumed");
 }
 
 }  // namespace

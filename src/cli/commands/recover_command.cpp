@@ -46,8 +46,10 @@ struct Meta {
 
   Status open(const std::string& directory, const MasterKeySource& source) {
     if (!disk.exists(directory + "/meta"))
-      return Error{ErrorCode::not_found,
-                   directory + " is no node's data directory: name what --data-dir names"};
+      return Error{
+          ErrorCode::not_found,
+          directory +
+              " is not a node's data directory: pass the path that the node uses as --data-dir"};
     const auto keys = load_master_keys(source.or_from_environment());
     if (!keys) return Error{ErrorCode::denied, keys.error().message};
     if (Status checked = node::check_node_keys(disk, directory, **keys); !checked) return checked;
@@ -86,14 +88,16 @@ void advise_restore(const RecoverCommand& command) {
 void advise(const RecoverCommand& command) {
   if (command.from_backup) return advise_restore(command);
   say(fmt::format(
-      "\nNothing was changed. Only if a majority of these voters is lost for good:\n"
+      "\n"
+      "Nothing was changed. Continue only if a majority of these voters is permanently lost:\n"
       "  1. Stop ouro on every survivor, and run this command there.\n"
-      "  2. The survivor with the highest position leads (of 4.57 and 4.61 the latter, of 4.61\n"
-      "     and 5.2 too). There, and on no other:\n"
+      "  2. On the survivor with the highest position (5.2 is higher than 4.61, and 4.61 is\n"
+      "     higher than 4.57), and on no other:\n"
       "       {}\n"
-      "  3. It prints what to run on all other survivors.\n"
-      "  4. Start it, then the others. Then give up the lost: ouro cluster lost -h\n"
-      "The lost must never be started again with the data directories that they had.",
+      "  3. Run the command that it prints on every other survivor.\n"
+      "  4. Start that node, then the others. Force-remove the lost nodes: ouro cluster lost "
+      "NODE...\n"
+      "Never start a lost node again with its old data directory.",
       line(command, "--lead")));
 }
 
@@ -118,8 +122,8 @@ int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& 
       refused(command, command.from_backup
                            ? "All changes since the backups are discarded. Does this backup have "
                              "the highest position?"
-                           : "What only the lost voters knew is given up. Is no survivor at a "
-                             "higher position, and shall this node lead?");
+                           : "Metadata changes that only the lost voters stored are discarded. "
+                             "Does this survivor have the highest position?");
   if (code) return *code;
   if (command.from_backup)
     if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
@@ -130,12 +134,13 @@ int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& 
   if (!taken) return fail(taken.error());
   const std::string token = takeover_text(*taken);
   if (command.json) return print(fmt::format("{{\"led\":true,\"follow\":\"{}\"}}\n", token));
-  say(fmt::format("This node leads alone now. On every other {}, with its own directory:",
-                  command.from_backup ? "node" : "survivor"));
+  say(fmt::format(
+      "This node is now the only voter. Run this on every other {}, with its own directory:",
+      command.from_backup ? "node" : "survivor"));
   const int printed = print(fmt::format("{} cluster recover DIR {}--follow {}\n", invoked_as(),
                                         command.from_backup ? "--from-backup " : "", token));
   say(command.from_backup ? "Then start all nodes."
-                          : "Then start this node, and when it is ready the others.");
+                          : "Then start this node. When it is ready, start the others.");
   return printed;
 }
 
@@ -145,19 +150,19 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
   const Status may = node::may_wait_for(standing, *leader, command.accept_log_loss);
   if (!may)
     return fail(may.error(), may.error().code == ErrorCode::stale_epoch
-                                 ? "--accept-log-loss follows it all the same"
+                                 ? "pass --accept-log-loss to follow it anyway"
                                  : "");
   if (!command.json) say(standing_text(standing));
-  if (const auto code = refused(command, "Shall this node give up its metadata log?")) return *code;
+  if (const auto code = refused(command, "Discard this node's metadata log?")) return *code;
   if (command.from_backup)
     if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
   const Status waits = node::wait_for(meta, *leader, command.accept_log_loss);
   if (!waits) return fail(waits.error());
   if (command.json) return print("{\"follows\":true}\n");
-  say(command.from_backup ? "This node takes the metadata from the one that leads. Start all nodes "
+  say(command.from_backup ? "This node will copy the metadata from the new leader. Start all nodes "
                             "once each has been prepared."
-                          : "This node takes the metadata from the one that leads. Start it once "
-                            "that one is ready.");
+                          : "This node will copy the metadata from the new leader. Start it once "
+                            "the leader is ready.");
   return done;
 }
 

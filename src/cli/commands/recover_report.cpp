@@ -62,7 +62,8 @@ Result<node::Takeover> parse_takeover(const std::string& text) {
   }
   return Error{
       ErrorCode::invalid_argument,
-      "\"" + text + "\" is not what the survivor that leads printed: it looks like 1f2e@4.57"};
+      "\"" + text +
+          "\" is not valid for --follow: pass the value that --lead printed, such as 1f2e@4.57"};
 }
 
 std::string standing_json(const node::Standing& standing) {
@@ -90,12 +91,12 @@ std::string standing_text(const node::Standing& standing) {
   const raft::Configuration& now = log.configuration;
   const NodeId self = standing.identity.node;
   std::vector<std::vector<std::string>> rows{
-      {"node", fmt::format("{} (node {}, run {})", name_of(standing, self), to_integer(self),
+      {"node", fmt::format("{} (node {}, boot {})", name_of(standing, self), to_integer(self),
                            standing.identity.boot)},
       {"cluster", hex(standing.identity.cluster)},
       {"group", fmt::format("{}, term {}", hex(log.group), log.term)},
       {"position", fmt::format("{}.{}", log.last_term, log.last)},
-      {"committed", fmt::format("at least to {}", log.commit)},
+      {"committed", fmt::format("at least {}", log.commit)},
       {"voters", joined(names_of(standing, now.voters))}};
   if (now.is_joint()) rows.push_back({"outgoing", joined(names_of(standing, now.outgoing))});
   rows.push_back({"learners", joined(names_of(standing, now.learners))});

@@ -4,6 +4,7 @@
 #include "cli/commands/cluster_report.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "client/client.hpp"
 
@@ -105,9 +106,9 @@ Result<std::string> answer_text(const RingCommand& command, const std::string& j
 
 Result<std::string> ring_text(std::string_view json) try {
   const Json ring = Json::parse(json);
-  return fmt::format("cluster {}  epoch {}  {} nodes  {} arcs  n={}\n\n{}\n{}",
+  return fmt::format("cluster {}  epoch {}  {}  {} arcs  n={}\n\n{}\n{}",
                      ring.at("cluster").get<std::string>(), ring.at("epoch").get<std::uint64_t>(),
-                     ring.at("nodes").size(), ring.at("arcs").get<std::size_t>(),
+                     with_noun(ring.at("nodes").size(), "node"), ring.at("arcs").get<std::size_t>(),
                      ring.at("n").get<unsigned>(), node_table(ring.at("nodes")), arc_picture(ring));
 } catch (const Json::exception&) {
   return not_understood();
@@ -137,8 +138,9 @@ Result<std::string> outage_text(std::string_view json) try {
                     arcs_text(of.at("no_writes"), total), arcs_text(of.at("no_replica"), total),
                     std::move(buckets)});
   }
-  return fmt::format("With {} down, arcs that can still be read, written, and have a copy:\n\n{}",
-                     joined(outage.at("down")), aligned(rows));
+  return fmt::format(
+      "With {} down, the arcs that remain readable, writable, and have a live replica:\n\n{}",
+      joined(outage.at("down")), aligned(rows));
 } catch (const Json::exception&) {
   return not_understood();
 }

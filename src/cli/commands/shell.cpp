@@ -119,7 +119,7 @@ int list_names(const Reach& reach, const std::string& what) {
 void add_names(CLI::App& app, Chosen& chosen) {
   const auto reach = std::make_shared<Reach>();
   const auto what = std::make_shared<std::string>();
-  CLI::App& command = add_command(app, "__names", "List what completion offers", "");
+  CLI::App& command = add_command(app, "__names", "List names for shell completion", "");
   command.group("");  // not for people
   command.add_option("WHAT", *what)->required()->check(CLI::IsMember({"nodes", "buckets"}));
   add_nodes(command, *reach);

@@ -203,9 +203,9 @@ void add_shard_commands(CLI::App& bucket, Chosen& chosen) {
   on_chosen(shards, chosen, [arguments] {
     return ask_and_print(arguments->reach, {"GET", strong_path(*arguments, "shards")}, shards_text);
   });
-  CLI::App& recover =
-      add_bucket_command(bucket, "recover", "Restart the shards that have lost a majority for good",
-                         "  ouro bucket recover bank --accept-data-loss", *arguments);
+  CLI::App& recover = add_bucket_command(
+      bucket, "recover", "Restart the shards that have permanently lost a majority",
+      "  ouro bucket recover bank --accept-data-loss", *arguments);
   recover.add_flag("--accept-data-loss", arguments->accept_data_loss,
                    "Confirm that acknowledged writes may be lost");
   on_chosen(recover, chosen, [arguments] { return send_recover(*arguments); });

@@ -63,7 +63,8 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
   const bool secure = !state.credentials.ca_file.empty();
   const std::string first = typed(state.members.front());
   std::string text = fmt::format(
-      "The dashboard: {3}{1}/ui/\n\nTry:\n"
+      "Dashboard: {3}{1}/ui/\n\n"
+      "Try:\n"
       "  {0} -X PUT {1}/v1/kv/cities/lisbon -H 'Content-Type: application/json' -d "
       "'{{\"country\":\"PT\"}}'\n"
       "  {0} -i {2}/v1/kv/cities/lisbon\n"
@@ -93,11 +94,11 @@ void announce(const DemoState& state, const DemoCommand& command) {
   print_now(
       aligned(rows) + "\n" + examples_for(state, token_file) +
       fmt::format("Kill a node and start it again: {0} demo kill {1}{2} and {0} demo start {1}{2}\n"
-                  "{4}Ctrl-C ends the nodes; their data stays in {3}\n",
+                  "{4}Ctrl-C stops the nodes; their data is kept in {3}\n",
                   invoked_as(), node, dir_option(command), command.dir,
                   command.load
-                      ? fmt::format("{} requests a second are made by this demo\n", *command.load)
-                      : "For something to look at: --load\n"));
+                      ? fmt::format("Generating sample traffic at {} requests/s\n", *command.load)
+                      : "To generate sample traffic, start the demo with --load\n"));
 }
 
 void tell(const DemoCommand& command, const DemoState::Member& member, const std::string& what) {
@@ -114,8 +115,8 @@ Status supervise(const DemoCommand& command) {
   if (const Status made = files.create_directory(command.dir); !made) return made;
   const Result<std::unique_ptr<FileLock>> lock = files.lock(lock_file(command.dir));
   if (!lock)
-    return Error{ErrorCode::denied, "a demo is running in " + command.dir +
-                                        " already: stop it, or choose another --dir"};
+    return Error{ErrorCode::denied, "a demo is already running in " + command.dir +
+                                        ": stop it, or choose another --dir"};
   Result<cluster::Settings> settings = settle_cluster(files, command);
   if (!settings) return settings.error();
   if (command.secure || demo_security(command.dir).is_initialized())

@@ -70,12 +70,13 @@ Status kill_member(FileSystem& files, const std::string& dir, const DemoState::M
     return invalid(member.name + " is not running: start it with " + invoked_as() + " demo start " +
                    member.name);
   if (!kill_now(member.pid))
-    return Error{ErrorCode::denied, fmt::format("pid {} cannot be killed", member.pid)};
+    return Error{ErrorCode::denied, fmt::format("cannot kill pid {}", member.pid)};
   const bool noticed = wait_for(files, dir, kill_max, [&member](DemoState& state) {
     return state.member(member.name)->pid != member.pid;
   });
   if (!noticed)
-    return Error{ErrorCode::timeout, member.name + " was killed, but the demo did not notice"};
+    return Error{ErrorCode::timeout,
+                 member.name + " was killed, but the demo's supervisor has not reported its exit"};
   fmt::print("killed {} (pid {})\n", member.name, member.pid);
   return {};
 }
@@ -88,7 +89,7 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
   const auto made = files.create(request);
   if (!made) return made.error();
   if (!notify(state.supervisor))
-    return Error{ErrorCode::denied, "the demo's supervisor cannot be reached"};
+    return Error{ErrorCode::denied, "cannot reach the demo's supervisor"};
   Pid pid = 0;
   const bool served = wait_for(files, dir, start_max, [&](DemoState& now) {
     pid = now.member(member.name)->pid;

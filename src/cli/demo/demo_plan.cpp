@@ -1,5 +1,7 @@
 #include "cli/demo/demo_plan.hpp"
 
+#include "cli/plural.hpp"
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -36,7 +38,8 @@ cluster::Settings new_cluster(unsigned nodes, Random& random) {
 Status set_ports(cluster::Settings& settings, std::uint16_t http, std::uint16_t peer) {
   const auto count = static_cast<unsigned>(settings.nodes.size());
   if (http + count > 65536 || peer + count > 65536)
-    return invalid(fmt::format("{} nodes need ports up to 65535: choose lower ones", count));
+    return invalid(fmt::format(
+        "the ports of {} nodes would exceed 65535: lower --http-port or --peer-port", count));
   if (http < peer + count && peer < http + count)
     return invalid(fmt::format(
         "the HTTP and peer port ranges overlap: set --http-port and --peer-port at least {} apart",
@@ -82,8 +85,8 @@ Result<cluster::Settings> plan_demo(const DemoCommand& command,
     settings = *std::move(read);
     if (command.nodes && *command.nodes != settings.nodes.size())
       return invalid(
-          fmt::format("{} contains a cluster of {} nodes: omit --nodes, or choose another --dir",
-                      command.dir, settings.nodes.size()));
+          fmt::format("{} contains a cluster of {}: omit --nodes, or choose another --dir",
+                      command.dir, with_noun(settings.nodes.size(), "node")));
     if (!command.http_port && !command.peer_port) return settings;
   } else {
     settings = new_cluster(command.nodes.value_or(nodes_default), random);

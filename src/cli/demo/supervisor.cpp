@@ -160,7 +160,7 @@ void Supervisor::note_deaths() {
     if (at == state_.members.end()) continue;
     const Pid pid = std::exchange(at->pid, 0);
     how_ = ended->how;
-    on_event_(*at, fmt::format("{} (pid {}) ended: {}", at->name, pid, ended->how));
+    on_event_(*at, fmt::format("{} (pid {}) exited: {}", at->name, pid, ended->how));
     (void)save_state();
   }
 }
@@ -178,7 +178,7 @@ bool Supervisor::has_left(const std::string& node) {
   const Result<std::string> text = files_.read_file(node_log_file(dir_, node));
   if (!text) return false;
   const std::size_t removed = text->rfind("was removed from the cluster");
-  const std::size_t started = text->rfind("msg=\"node starts\"");
+  const std::size_t started = text->rfind("msg=\"node started\"");
   return removed != text->npos && (started == text->npos || removed > started);
 }
 

@@ -38,6 +38,14 @@ std::string encode_base64(std::string_view bytes, Base64 alphabet) {
   std::uint32_t bits = 0;
   unsigned count = 0;
   char* out = text.data();
+  for (; bytes.size() >= 3; bytes.remove_prefix(3), out += 4) {
+    const auto byte = [bytes](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
+    const auto group = static_cast<std::uint32_t>(byte(0) << 16 | byte(1) << 8 | byte(2));
+    out[0] = digits[group >> 18];
+    out[1] = digits[group >> 12 & 63];
+    out[2] = digits[group >> 6 & 63];
+    out[3] = digits[group & 63];
+  }
   for (const char byte : bytes) {
     bits = bits << 8 | static_cast<unsigned char>(byte);
     for (count += 8; count >= 6; count -= 6) *out++ = digits[bits >> (count - 6) & 63];

@@ -38,6 +38,11 @@ std::uint32_t Reader::big32() {
 }
 
 std::uint64_t Reader::varint() {
+  if (ok_ && !rest_.empty() && static_cast<unsigned char>(rest_.front()) < 0x80) {
+    const auto only = static_cast<unsigned char>(rest_.front());
+    rest_.remove_prefix(1);
+    return only;
+  }
   std::uint64_t value = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {
     const std::string_view byte = take(1);

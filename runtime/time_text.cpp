@@ -60,17 +60,22 @@ std::optional<unsigned> number_at(std::string_view text, std::size_t at, std::si
 }  // namespace
 
 std::string http_date(WallTime time) {
-  constexpr std::array days{"Sun, ", "Mon, ", "Tue, ", "Wed, ", "Thu, ", "Fri, ", "Sat, "};
+  constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
   const Civil at = civil(time);
-  std::string text;
-  text.reserve(29);
-  text += days[at.weekday];
-  append_digits(text, static_cast<unsigned>(at.date.day()), 2);
-  text += months[static_cast<unsigned>(at.date.month()) - 1];
-  append_digits(text, year_of(at), 4);
-  text += ' ';
-  append_clock(text, at);
-  text += " GMT";
+  std::string text(std::string_view("Sun, 00 Jan 0000 00:00:00 GMT"));
+  char* const out = text.data();
+  const auto put_two = [out](std::size_t place, auto number) {
+    out[place] = static_cast<char>('0' + number / 10);
+    out[place + 1] = static_cast<char>('0' + number % 10);
+  };
+  std::copy_n(days[at.weekday], 3, out);
+  put_two(5, static_cast<unsigned>(at.date.day()));
+  std::copy_n(months[static_cast<unsigned>(at.date.month()) - 1].data(), 5, out + 7);
+  put_two(12, year_of(at) / 100);
+  put_two(14, year_of(at) % 100);
+  put_two(17, at.time.hours().count());
+  put_two(20, at.time.minutes().count());
+  put_two(23, at.time.seconds().count());
   return text;
 }
 

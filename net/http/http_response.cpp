@@ -62,53 +62,80 @@ std::string_view reason(unsigned status) {
   return {};
 }
 
-void append_number(std::string& text, std::uint64_t number) {
-  char digits[20];
-  const auto [end, error] = std::to_chars(digits, digits + sizeof digits, number);
-  check(error == std::errc());
-  text.append(digits, end);
-}
+/// Writes into memory that is known to be large enough.
+class HeadWriter {
+ public:
+  explicit HeadWriter(char* at) : at_(at) {}
 
-/// A line break inside a value would let whoever chose the value write fields of his own.
-void append_clean(std::string& text, std::string_view value) {
-  if (!has_control(value)) {
-    text.append(value);
-    return;
+  char* at() const { return at_; }
+
+  HeadWriter& text(std::string_view text) {
+    at_ = std::copy(text.begin(), text.end(), at_);
+    return *this;
   }
-  for (const char c : value) text.push_back(has_control({&c, 1}) ? ' ' : c);
-}
+
+  HeadWriter& number(std::uint64_t number) {
+    constexpr std::size_t digits_max = 20;
+    at_ = std::to_chars(at_, at_ + digits_max, number).ptr;
+    return *this;
+  }
+
+  /// A line break inside a field would let a client write fields of its own, so control characters
+  /// become spaces. All fields are checked in one pass, before their line endings are filled in.
+  void fields(const HttpResponse& response) {
+    char* line = at_;
+    for (const auto& [name, value] : response.fields) text(name).text(": ").text(value).text("  ");
+    if (has_control({line, at_}))
+      std::replace_if(
+          line, at_,
+          [](const char& c) {
+            return has_control({&c, 1});
+          },
+          ' ');
+    for (const auto& [name, value] : response.fields)
+      line = HeadWriter(line + name.size() + 2 + value.size()).text("\r\n").at();
+  }
+
+ private:
+  char* at_;
+};
 
 bool may_have_body(unsigned status) { return status != 204 && status != 304 && status >= 200; }
 
 }  // namespace
 
 void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext& context) {
-  text_.append("HTTP/1.1 ");
-  append_number(text_, response.status);
-  text_.append(" ").append(reason(response.status)).append("\r\n");
+  // For the status line without its reason, and Date, Connection and Content-Length.
+  constexpr std::size_t framing_max = 128;
+  const std::string_view why = reason(response.status);
+  std::size_t size = framing_max + why.size() + response.fixed_fields.size() + context.date.size();
   bool dated = false;
   for (const auto& [name, value] : response.fields) {
-    dated = dated || name == "Date";
-    append_clean(text_, name);
-    text_.append(": ");
-    append_clean(text_, value);
-    text_.append("\r\n");
+    size += name.size() + value.size() + 4;
+    dated = dated || std::string_view(name) == "Date";
   }
-  text_.append(response.fixed_fields);
-  if (!dated) text_.append("Date: ").append(context.date).append("\r\n");
+  const std::size_t begin = text_.size();
+  text_.resize(begin + size);
+  HeadWriter head(text_.data() + begin);
+  head.text("HTTP/1.1 ").number(response.status).text(" ").text(why).text("\r\n");
+  head.fields(response);
+  head.text(response.fixed_fields);
+  if (!dated) head.text("Date: ").text(context.date).text("\r\n");
   if (context.close)
-    text_.append("Connection: close\r\n");
+    head.text("Connection: close\r\n");
   else if (context.version_1_0)
-    text_.append("Connection: keep-alive\r\n");
+    head.text("Connection: keep-alive\r\n");
   if (response.stream) {
-    if (!context.version_1_0) text_.append("Transfer-Encoding: chunked\r\n");
+    if (!context.version_1_0) head.text("Transfer-Encoding: chunked\r\n");
   } else if (may_have_body(response.status)) {
     const bool announced_only = context.head_request && response.body.empty();
-    text_.append("Content-Length: ");
-    append_number(text_, announced_only ? response.head_content_length : response.body.size());
-    text_.append("\r\n");
+    head.text("Content-Length: ")
+        .number(announced_only ? response.head_content_length : response.body.size())
+        .text("\r\n");
   }
-  text_.append("\r\n");
+  const auto end = static_cast<std::size_t>(head.text("\r\n").at() - text_.data());
+  check(end <= text_.size());
+  text_.resize(end);
 }
 
 void ResponseBatch::add(HttpResponse response, const ResponseContext& context) {

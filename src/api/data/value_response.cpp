@@ -25,15 +25,19 @@ std::string quoted_etag(std::string_view etag) {
 }
 
 std::string replicas(unsigned answered, unsigned of) {
-  return std::to_string(answered) + "/" + std::to_string(of);
+  std::string text = std::to_string(answered);
+  text += '/';
+  text += std::to_string(of);
+  return text;
 }
 
 template <class Answer>
 void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned answered) {
-  if (!answer.context.empty()) response.set("Ouro-Context", answer.context);
-  response.set("Ouro-Replicas", replicas(answered, answer.replicas));
-  response.set("Ouro-Primaries", std::to_string(answer.primaries));
-  response.set("Ouro-Epoch", std::to_string(answer.epoch));
+  auto& fields = response.fields;
+  if (!answer.context.empty()) fields.emplace_back("Ouro-Context", answer.context);
+  fields.emplace_back("Ouro-Replicas", replicas(answered, answer.replicas));
+  fields.emplace_back("Ouro-Primaries", std::to_string(answer.primaries));
+  fields.emplace_back("Ouro-Epoch", std::to_string(answer.epoch));
 }
 
 Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
@@ -99,7 +103,7 @@ std::string last_modified(const kv::FoundValue& value, const kv::Found& found) {
 
 /// Dates the response by the same clock as its values, rather than by the machine's.
 void set_date(HttpResponse& response, const kv::Found& found) {
-  if (found.as_of != 0) response.set("Date", http_date(found.as_of));
+  if (found.as_of != 0) response.fields.emplace_back("Date", http_date(found.as_of));
 }
 
 HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {
@@ -111,8 +115,8 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
     return unsatisfiable(value.value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
-  response.set("ETag", quoted_etag(value.etag));
-  response.set("Last-Modified", last_modified(value, found));
+  response.fields.emplace_back("ETag", quoted_etag(value.etag));
+  response.fields.emplace_back("Last-Modified", last_modified(value, found));
   set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;

@@ -3,6 +3,9 @@
 #include "api/http/json.hpp"
 #include "api/http/text.hpp"
 
+#include <algorithm>
+#include <array>
+#include <charconv>
 #include <chrono>
 #include <utility>
 
@@ -25,16 +28,19 @@ static_assert(negotiated_fields.ends_with(fixed_fields.substr(fixed_fields.find(
 
 constexpr std::size_t fields_of_value = 10;  // as many as the answer to a GET mostly has
 
-constexpr std::size_t timing_size = 128;  // what it mostly needs
+/// Writes "replica;dur=12.045, " in milliseconds, and returns its end.
+char* put_time(char* at, std::string_view name, std::uint64_t microseconds) {
+  constexpr std::size_t digits_max = 20;
+  at = std::copy(name.begin(), name.end(), at);
+  at = std::to_chars(at, at + digits_max, microseconds / 1000).ptr;
+  const auto digit = [](std::uint64_t number) { return static_cast<char>('0' + number % 10); };
+  const std::array rest{
+      '.', digit(microseconds / 100), digit(microseconds / 10), digit(microseconds), ',', ' '};
+  return std::copy(rest.begin(), rest.end(), at);
+}
 
-/// "replica;dur=12.045", in milliseconds; nothing for what took no time, for it was not needed.
-void append_time(std::string& text, std::string_view name, Duration time) {
-  const auto microseconds = std::chrono::duration_cast<std::chrono::microseconds>(time).count();
-  if (microseconds <= 0 && name != "total") return;
-  if (!text.empty()) text += ", ";
-  text.append(name).append(";dur=").append(std::to_string(microseconds / 1000)).append(1, '.');
-  for (auto unit = 100; unit > 0; unit /= 10)
-    text += static_cast<char>('0' + microseconds / unit % 10);
+std::uint64_t whole_microseconds(Duration time) {
+  return static_cast<std::uint64_t>(std::max(time, Duration()) / std::chrono::microseconds(1));
 }
 
 }  // namespace
@@ -44,7 +50,7 @@ HttpResponse new_response(unsigned status, const Asked& asked) {
   response.status = status;
   response.fixed_fields = fixed_fields;
   response.fields.reserve(fields_of_value);
-  response.set("X-Request-Id", asked.request_id);
+  response.fields.emplace_back("X-Request-Id", asked.request_id);
   if (asked.trace.known()) response.set("traceresponse", traceparent(asked.trace));
   return response;
 }
@@ -76,14 +82,19 @@ HttpResponse problem_response(const Problem& problem, const Asked& asked) {
 }
 
 void set_timing(HttpResponse& response, const kv::Journey& journey, Duration total) {
-  std::string text;
-  text.reserve(timing_size);
-  append_time(text, "queue", journey.queue);
-  append_time(text, "coordinate", journey.coordinate);
-  append_time(text, "replica", journey.replica);
-  append_time(text, "storage", journey.storage);
-  append_time(text, "total", total);
-  response.set("Server-Timing", std::move(text));
+  const std::array<std::pair<std::string_view, Duration>, 4> stages{
+      {{"queue;dur=", journey.queue},
+       {"coordinate;dur=", journey.coordinate},
+       {"replica;dur=", journey.replica},
+       {"storage;dur=", journey.storage}}};
+  constexpr std::size_t entry_max = 48;
+  std::array<char, 5 * entry_max> text;
+  char* end = text.data();
+  // A stage that took no time was not needed.
+  for (const auto& [name, time] : stages)
+    if (const std::uint64_t taken = whole_microseconds(time)) end = put_time(end, name, taken);
+  end = put_time(end, "total;dur=", whole_microseconds(total)) - 2;
+  response.fields.emplace_back("Server-Timing", std::string_view(text.data(), end));
 }
 
 }  // namespace ouro::api

@@ -36,7 +36,10 @@ Error damaged_context() {
 }  // namespace
 
 std::string encode_context(std::uint64_t key_hash, const DotSet& context) {
-  std::string bytes(1, context_version);
+  constexpr std::size_t usual_size = 96;
+  std::string bytes;
+  bytes.reserve(usual_size);
+  bytes.push_back(context_version);
   put_fixed(bytes, key_hash);
   context.encode(bytes);
   put_fixed(bytes, checksum_of(bytes));

@@ -69,6 +69,7 @@ struct Config {
   std::string encryption_key_command;  ///< Prints what the key file would contain.
   std::size_t scrub_mib_per_second = 8;      ///< 0: what is on disk is not read over for damage.
   std::size_t transfer_mib_per_second = 32;  ///< 0: as fast as it goes.
+  std::string background_priority = "balanced";
   std::size_t drain_seconds = 5;
   std::string log_format = "logfmt";
   std::size_t slow_request_ms = 1000;  ///< 0: nothing is logged for being slow.

@@ -72,6 +72,10 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  if (config.background_priority == "latency")
+    made.background_priority = kv::BackgroundPriority::latency;
+  if (config.background_priority == "recovery")
+    made.background_priority = kv::BackgroundPriority::recovery;
   made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);

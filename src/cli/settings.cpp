@@ -255,6 +255,12 @@ constexpr std::array table{
          .most = 1 << 12,
          .help = "Rate limit in MiB/s for incoming arc transfers, per event loop; 0 for no limit.",
          .live = true}),
+    plain<&Config::background_priority>(
+        {.name = "background_priority",
+         .words = "latency balanced recovery",
+         .help = "Whether hint delivery, repair and transfers favor client latency or recovery "
+                 "speed.",
+         .live = true}),
     plain<&Config::drain_seconds>(
         {.name = "drain_seconds",
          .kind = Kind::number,

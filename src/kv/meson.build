@@ -155,6 +155,7 @@ kv_sources = files(
   'backup/bucket_names.cpp',
   'backup/range_walk.cpp',
   'scan/resume_position.cpp',
+  'coordinator/replica_fetcher.cpp',
 )
 
 kv = declare_dependency(

@@ -127,6 +127,7 @@ Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
 }
 
 Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
+  if (auto reply = reads_.answer_from_memory(request, load_)) co_return std::move(*reply);
   if (is_transfer_request(request.kind)) {
     const auto answered = co_await transfers_.answer_transfer(from, std::move(request), deadline);
     co_return answered.value_or(refusal());
@@ -186,6 +187,7 @@ Task<Message> Store::answer_apply(Message request, Instant deadline) {
   const Epoch epoch = with_.metadata.view()->epoch();
   if (!arc) co_return encode_apply_reply(arc.error(), epoch);
   load_.write(*arc);
+  with_.governor.replicated(request.meta.size() + request.attachment_size());
   AddressedFrame told{*arc, std::move(order->data_key), std::move(order->frame), order->epoch,
                       deadline};
   const Status applied = co_await with_.homes.apply(std::move(told), on_disk(order->durability));

@@ -128,6 +128,7 @@ Task<Message> Store::answer_applies(std::vector<Message> requests, Instant deadl
       continue;
     }
     load_.write(*arc);
+    with_.governor.replicated(requests[i].meta.size() + requests[i].attachment_size());
     durability = std::max(durability, on_disk(order->durability));
     FramePart& part = parts[with_.homes.loop_of(*arc)];
     part.frames.push_back(

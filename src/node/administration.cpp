@@ -1,7 +1,6 @@
 #include "node/administration.hpp"
 
 #include "cluster/planning/steward_plan.hpp"
-#include "kv/flow/pace.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -21,12 +20,10 @@ constexpr std::size_t busy_loops_max = 4;
 
 using Planned = Result<cluster::TopologyPlan>;
 
-void NodeAdministration::set_rate(std::uint64_t bytes_per_second, std::size_t loops) {
-  const kv::Pace::Limits pace;
-  const std::uint64_t limit = bytes_per_second != 0 ? bytes_per_second : pace.most;
+void NodeAdministration::set_rate(kv::Pace::Limits pace, std::size_t loops) {
   const std::uint64_t busy = std::min(loops, busy_loops_max);
-  bytes_per_second_ = limit;
-  control_.sizes().set_rate({std::min(pace.least, limit) * busy, limit * busy});
+  bytes_per_second_ = pace.most;
+  control_.sizes().set_rate({kv::Pace(pace).bytes_per_second() * busy, pace.most * busy});
 }
 
 std::shared_ptr<const cluster::State> NodeAdministration::state() const {

@@ -3,6 +3,7 @@
 
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
+#include "kv/flow/pace.hpp"
 #include "kv/flow/turns.hpp"
 #include "node/control.hpp"
 
@@ -25,8 +26,8 @@ class NodeAdministration final : public cluster::Administration {
         turns_(control_loop.clock(), 1, plans_waiting_max) {}
 
   /// On the control loop.
-  /// `bytes_per_second` as in NodeConfig: for each of `loops`.
-  void set_rate(std::uint64_t bytes_per_second, std::size_t loops);
+  /// `pace` holds for each of `loops`.
+  void set_rate(kv::Pace::Limits pace, std::size_t loops);
 
   std::shared_ptr<const cluster::State> state() const override;
   std::shared_ptr<const cluster::LivenessView> liveness() const override;

@@ -42,6 +42,13 @@ constexpr Duration poll_again = 5ms;
 constexpr Duration settling_time = 200ms;
 constexpr Duration settling_max = 2s;
 
+kv::Pace::Limits pace_limits(const NodeConfig& config) {
+  kv::Pace::Limits limits;
+  if (config.transfer_bytes_per_second != 0) limits.most = config.transfer_bytes_per_second;
+  limits.priority = config.background_priority;
+  return limits;
+}
+
 }  // namespace
 
 class Node::Impl {
@@ -146,7 +153,7 @@ class Node::Impl {
                                          failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
-    administration_->set_rate(config_.transfer_bytes_per_second, world_.loop_count());
+    administration_->set_rate(pace_limits(config_), world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
     const Result<unsigned> stored = co_await cut_arcs();
@@ -222,11 +229,11 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(config.transfer_bytes_per_second, world_.loop_count());
+    administration_->set_rate(pace_limits(config), world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
     co_await access_->change(config.access);
-    const Shard::Terms terms{config.http_names, config.transfer_bytes_per_second,
-                             config.slow_request, config.query_plus_literal};
+    const Shard::Terms terms{config.http_names, pace_limits(config), config.slow_request,
+                             config.query_plus_literal};
     for (const auto& shard : shards_) {
       Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
       co_await std::move(changed);
@@ -259,7 +266,7 @@ class Node::Impl {
                              {identity_->node, identity_->boot},
                              map,
                              readiness_,
-                             config_.transfer_bytes_per_second,
+                             pace_limits(config_),
                              *storage_.horizon,
                              *time_,
                              hint_arrivals_,

@@ -9,6 +9,7 @@
 #include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
 #include "kv/feed/watcher.hpp"
+#include "kv/flow/background_priority.hpp"
 #include "kv/hints/hint_limits.hpp"
 #include "kv/hints/hints.hpp"
 #include "kv/model/batcher.hpp"
@@ -94,6 +95,7 @@ struct NodeConfig {
   /// The most that background work moves, for each event loop: arcs from other nodes, hints,
   /// repairs. Clients' requests slow it down further. 0: as fast as they allow.
   std::size_t transfer_bytes_per_second = std::size_t{32} << 20;
+  kv::BackgroundPriority background_priority = kv::BackgroundPriority::balanced;
   kv::HintLimits hints;
   kv::RepairLimits repair;  ///< Its bytes of dot log are the node's, not a loop's.
 

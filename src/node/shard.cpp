@@ -26,12 +26,6 @@ using namespace std::chrono_literals;
 constexpr Duration second = 1s, minute = 60s;
 constexpr std::size_t hot_keys_shown = 50;
 
-kv::Pace::Limits pace_limits(std::size_t bytes_per_second) {
-  kv::Pace::Limits limits;
-  if (bytes_per_second != 0) limits.most = bytes_per_second;
-  return limits;
-}
-
 // With authentication, users who may see no keys can read the log.
 void tell_finding(const security::AccessControl* access, const std::string& finding) {
   const bool hidden = access->mode() != security::AuthMode::off;
@@ -59,7 +53,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
             &statistics, &parts.metadata}),
       source({parts.db, home, parts.transfer_lane, on.clock(), parts.metadata, parts.fence,
               governor, parts.self}),
-      governor(on.clock(), pace_limits(parts.transfer_bytes_per_second)),
+      governor(on.clock(), parts.pace),
       hint_shelf({parts.db, parts.hint_reader, on.clock(), statistics, at, parts.map.loops,
                   parts.hint_limits}),
       receiver(
@@ -230,7 +224,7 @@ Task<void> Shard::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
   http->set_query_plus(terms.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
-  governor.limit(pace_limits(terms.transfer_bytes_per_second));
+  governor.limit(terms.pace);
   co_return;
 }
 

@@ -74,7 +74,7 @@ class Shard {
     kv::Actor self;
     kv::HomeMap map;
     Readiness& readiness;
-    std::size_t transfer_bytes_per_second = 0;
+    kv::Pace::Limits pace = {};
     kv::ExpiryHorizon& horizon;
     ClockMonitor& time;  ///< Gives the shards their loops. The first one starts and closes it.
     kv::HintArrivals& hint_arrivals;
@@ -103,7 +103,7 @@ class Shard {
   /// What may change while it runs, see NodeConfig. On the shard's loop.
   struct Terms {
     std::vector<std::string> http_names;
-    std::size_t transfer_bytes_per_second = 0;
+    kv::Pace::Limits pace = {};
     Duration slow_request{};
     bool query_plus_literal = false;
   };

@@ -165,6 +165,37 @@ TEST_CASE("background work runs at full speed where nobody is served") {
   CHECK(pace.bytes_per_second() == 64 * mebi);
 }
 
+TEST_CASE("the balanced priority accepts up to twice the latency") {
+  for (const auto& [with_work, rate] : {std::pair(3900us, 64 * mebi), std::pair(4100us, mebi)}) {
+    Clients clients;
+    clients.pace.limit({mebi, 64 * mebi, BackgroundPriority::balanced});
+    clients.run(2s, 2ms, 2ms, false);
+    clients.run(20s, 2ms, with_work);
+    CHECK(clients.pace.bytes_per_second() == rate);
+  }
+}
+
+/// Clients write 8 MiB/s, of which half is replicated to this node, and any background work makes
+/// their requests ten times slower.
+std::uint64_t pace_under_saturation(BackgroundPriority priority, std::uint64_t most) {
+  Clients clients;
+  clients.pace.limit({mebi, most, priority});
+  clients.run(2s, 2ms, 2ms, false);
+  for (int i = 0; i < 22'000; ++i) {
+    clients.pace.replicated(4 * mebi / 1000);
+    clients.run(1ms, 2ms, 20ms);
+  }
+  return clients.pace.bytes_per_second();
+}
+
+TEST_CASE("under saturation the priority decides the rate, within the limit") {
+  CHECK(pace_under_saturation(BackgroundPriority::latency, 64 * mebi) == mebi);
+  CHECK(pace_under_saturation(BackgroundPriority::balanced, 64 * mebi) > 7 * mebi);
+  CHECK(pace_under_saturation(BackgroundPriority::balanced, 64 * mebi) < 9 * mebi);
+  CHECK(pace_under_saturation(BackgroundPriority::balanced, 2 * mebi) == 2 * mebi);
+  CHECK(pace_under_saturation(BackgroundPriority::recovery, 64 * mebi) == 64 * mebi);
+}
+
 TEST_CASE("pieces get their turns one after the other at the rate that holds") {
   Pace pace({mebi, mebi});
   const Instant start{};

@@ -10,4 +10,6 @@ suites += {'scenarios': [
     'silent_nodes_test.cpp',
     'stage.cpp',
     'clocks_test.cpp',
+    'bundled_reads_test.cpp',
+    'recovery_speed_test.cpp',
   ), [sim_cluster]]}

@@ -1,5 +1,6 @@
 #include "kv/coordinator/read_path.hpp"
 
+#include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/hints/hint_desk.hpp"
@@ -11,6 +12,7 @@
 #include "kv/model/shown.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/replica/replica_read.hpp"
+#include "kv/wire/bundle.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -34,37 +36,6 @@ constexpr Duration patience_with_slow = 200ms;
 constexpr Duration witness_patience = 1s;
 // Repairs are worth as much as a write and have nobody waiting for them.
 constexpr Duration repair_time = 5s;
-
-struct Answer {
-  NodeId node{};
-  bool digest_only = false;
-  Result<FetchAnswer> fetched = FetchAnswer{};
-  Duration time{};  // that it took
-};
-/// Has the node taken what the read found?
-struct Repaired {
-  NodeId node{};
-  Status status;
-};
-using Heard = std::variant<Answer, Repaired>;
-using Answers = Inbox<Heard>;
-
-Task<Result<FetchAnswer>> fetch(HintCollaborators with, NodeId node, FetchOrder order,
-                                Instant deadline, OpenSpan span) {
-  Message message = encode(order);
-  add_trace(message, span.context());
-  const Instant began = with.loop.clock().now();
-  PeerWatch::Call call(with.watch, node, PeerWatch::Call::Kind::read);
-  const auto reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
-  if (!reply) co_return reply.error();
-  Result<FetchAnswer> answer = decode_fetch_reply(*reply);
-  // Who refuses at once is not the fastest of all.
-  if (!answer && answer.error().code != ErrorCode::stale_epoch) co_return answer;
-  call.answered();
-  with.statistics.latency[Operation::get][Stage::replica].record(with.loop.clock().now() - began);
-  co_return answer;
-}
 
 // This node's own copy, from its disk.
 Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrder order,
@@ -97,8 +68,8 @@ Task<Result<FetchAnswer>> fetch_kept(HintCollaborators with, ArcId arc, FetchOrd
   co_return answer;
 }
 
-Task<void> ask(const Clock& clock, Answer answer, Task<Result<FetchAnswer>> fetching,
-               std::shared_ptr<Answers> answers) {
+Task<void> ask(const Clock& clock, FetchResult answer, Task<Result<FetchAnswer>> fetching,
+               std::shared_ptr<ReadInbox> answers) {
   const Instant began = clock.now();
   Result<FetchAnswer> fetched = co_await std::move(fetching);
   answer.fetched = std::move(fetched);
@@ -109,8 +80,8 @@ Task<void> ask(const Clock& clock, Answer answer, Task<Result<FetchAnswer>> fetc
 // Sends what the read found to a replica that holds less or other. What does not get through is
 // found again by the next reader, or by comparing clocks.
 Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder order,
-                  std::shared_ptr<Answers> answers) {
-  Repaired repaired{node, {}};
+                  std::shared_ptr<ReadInbox> answers) {
+  RepairResult repaired{node, {}};
   if (node == with.self) {
     AddressedFrame told{arc, std::move(order.data_key), std::move(order.frame), order.epoch};
     repaired.status = co_await with.homes.apply(std::move(told));
@@ -158,14 +129,16 @@ struct Question {
 class Reading {
  public:
   /// `journey` is good until run() has ended.
-  Reading(HintCollaborators with, Tracer& tracer, Question question, Journey& journey)
+  Reading(HintCollaborators with, Tracer& tracer, ReplicaFetcher& fetcher, Question question,
+          Journey& journey)
       : with_(with),
         question_(std::move(question)),
         order_(whom_to_ask(with, question_)),
         quorum_(order_, question_.demands.r, question_.demands.pr, holders(question_)),
         tracer_(tracer),
+        fetcher_(fetcher),
         journey_(journey),
-        answers_(std::make_shared<Answers>(with.loop.clock())) {}
+        answers_(std::make_shared<ReadInbox>(with.loop.clock())) {}
 
   /// Did a replica refuse because of the epoch?
   bool stale() const { return stale_; }
@@ -183,7 +156,7 @@ class Reading {
     while (state != ReadState::done && state != ReadState::lost) {
       if (state == ReadState::need_data) ask_for_objects();
       if (state == ReadState::need_repair) repair_others();
-      std::optional<Heard> heard = co_await answers_->next(std::min(give_up_at(), late));
+      auto heard = co_await answers_->next(std::min(give_up_at(), late));
       if (heard) std::visit([this](auto& what) { take(std::move(what)); }, *heard);
       state = look();
       const Instant now = clock.now();
@@ -285,27 +258,23 @@ class Reading {
   void request(const ReadReplica& replica, bool digest_only) {
     if (!digest_only) asked_in_full_.insert(replica.node);
     ++outstanding_;
-    Answer answer;
-    answer.node = replica.node;
-    answer.digest_only = digest_only;
-    with_.nursery.spawn(
-        ask(with_.loop.clock(), std::move(answer), fetching(replica, digest_only), answers_));
-  }
-
-  Task<Result<FetchAnswer>> fetching(const ReadReplica& replica, bool digest_only) {
     const Placed& placed = question_.placed;
     const Instant deadline = question_.deadline;
     FetchOrder order{arc_epoch(), placed.data_key,  placed.arc.n,
                      digest_only, !replica.primary, question_.as_of};
     const NodeId watched = replica.local ? PeerWatch::own_disk : replica.node;
     patience_ = std::max(patience_, with_.watch.patience(watched));
-    if (replica.local && !replica.primary)
-      return fetch_kept(with_, placed.arc, std::move(order), deadline);
-    if (replica.local)
-      return fetch_here(with_, placed.arc, std::move(order), deadline,
-                        tracer_.begin(journey_.trace, "storage"));
-    return fetch(with_, replica.node, std::move(order), deadline,
-                 tracer_.begin(journey_.trace, "replica", SpanKind::client));
+    if (!replica.local) {
+      fetcher_.start(replica.node, {std::move(order), deadline, answers_},
+                     tracer_.begin(journey_.trace, "replica", SpanKind::client));
+      return;
+    }
+    Task<Result<FetchAnswer>> fetching =
+        replica.primary ? fetch_here(with_, placed.arc, std::move(order), deadline,
+                                     tracer_.begin(journey_.trace, "storage"))
+                        : fetch_kept(with_, placed.arc, std::move(order), deadline);
+    with_.nursery.spawn(
+        ask(with_.loop.clock(), {replica.node, digest_only}, std::move(fetching), answers_));
   }
 
   void ask_for_objects() {
@@ -317,7 +286,7 @@ class Reading {
     }
   }
 
-  void take(Answer answer) {
+  void take(FetchResult answer) {
     --outstanding_;
     (answer.node == with_.self ? journey_.storage : journey_.replica) = answer.time;
     if (answer.fetched && answer.fetched->unconfirmed) quorum_.mark_unconfirmed(answer.node);
@@ -333,7 +302,7 @@ class Reading {
     }
   }
 
-  void take(Repaired repaired) {
+  void take(RepairResult repaired) {
     --outstanding_;
     stale_ = stale_ || (!repaired.status && repaired.status.error().code == ErrorCode::stale_epoch);
     quorum_.end_repair(repaired.node, repaired.status.has_value());
@@ -392,8 +361,9 @@ class Reading {
   std::vector<ReadReplica> order_;
   ReadQuorum quorum_;
   Tracer& tracer_;
+  ReplicaFetcher& fetcher_;
   Journey& journey_;
-  std::shared_ptr<Answers> answers_;
+  std::shared_ptr<ReadInbox> answers_;
   std::set<NodeId> asked_in_full_;
   std::size_t next_ = 0;         // in order_: who is asked next
   std::size_t outstanding_ = 0;  // requests and repairs without an answer yet
@@ -406,9 +376,61 @@ class Reading {
 
 }  // namespace
 
+ReadPath::ReadPath(HintCollaborators with, Tracer& tracer)
+    : with_(with), tracer_(tracer), fetcher_(std::make_unique<ReplicaFetcher>(with)) {}
+
+ReadPath::~ReadPath() = default;
+
+std::optional<Message> ReadPath::answer_from_memory(const Message& request, ArcLoad& load) const {
+  const bool single = request.kind == static_cast<std::uint16_t>(MessageKind::fetch);
+  if (!single && request.kind != static_cast<std::uint16_t>(BundleKind::fetches))
+    return std::nullopt;
+  const Instant began = with_.loop.clock().now();
+  std::optional<Message> reply =
+      single ? cached_reply(request, load) : cached_replies(request, load);
+  if (reply) with_.governor.served(Served::part_of_read, with_.loop.clock().now() - began);
+  return reply;
+}
+
+// Errors and traced fetches are left to the path that may wait.
+std::optional<Message> ReadPath::cached_reply(const Message& fetch, ArcLoad& load) const {
+  const Result<FetchOrder> order = decode_fetch(fetch);
+  if (!order || order->kept || order->trace.sampled) return std::nullopt;
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  if (order->epoch > view->epoch()) return std::nullopt;
+  const Result<ArcId> arc =
+      arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
+  if (!arc) return std::nullopt;
+  FetchAnswer answer;
+  answer.unconfirmed = with_.homes.unconfirmed(*arc);
+  std::optional<LocalObject> local = replica_at_hand(with_, *arc, order->data_key, order->as_of);
+  if (!local) return std::nullopt;
+  load.read(*arc);
+  answer.digest = digest(local->object);
+  answer.context = filled_context(local->object, local->seen);
+  if (!order->digest_only) answer.object = std::move(local->object);
+  return encode_fetch_reply(std::move(answer), view->epoch());
+}
+
+Message ReadPath::cached_replies(const Message& fetches, ArcLoad& load) const {
+  const Result<std::vector<Message>> parts = unbundle(BundleKind::fetches, fetches);
+  if (!parts) return refusal();
+  std::vector<Message> replies;
+  replies.reserve(parts->size());
+  std::size_t bytes = 0;
+  for (const Message& part : *parts) {
+    std::optional<Message> reply;
+    if (bytes <= ReplicaFetcher::bundle_bytes_max) reply = cached_reply(part, load);
+    if (reply) bytes += reply->meta.size() + reply->attachment_size();
+    const bool fits = reply && bytes <= ReplicaFetcher::bundle_bytes_max;
+    replies.push_back(fits ? *std::move(reply) : left_out());
+  }
+  return bundle(BundleKind::answers, replies);
+}
+
 Found ReadPath::found_here(const Placed& placed, const LocalObject& local, WallTime as_of) const {
   DotSet context = filled_context(local.object, local.seen);
-  context.add(live_dots(local.object));
+  for (const Sibling& sibling : local.object.live) context.add(sibling.dot);
   Found found = found_of(placed, local.object, context, as_of);
   found.answered = found.primaries = 1;
   with_.statistics.siblings_per_read.record(local.object.live.size());
@@ -454,7 +476,7 @@ Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
       }
     }
     Question question{std::move(placed), *demands, request.deadline, as_of, std::move(here)};
-    Reading reading(with_, tracer_, std::move(question), journey);
+    Reading reading(with_, tracer_, *fetcher_, std::move(question), journey);
     Outcome<Found> outcome = co_await reading.run();
     if (outcome || !reading.stale()) co_return outcome;
     // The arc has other replicas since: asked again, under the newer view.

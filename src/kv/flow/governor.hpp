@@ -36,7 +36,7 @@ class RateLimiter final : public Governor {
   Instant free_at_{};
 };
 
-/// As fast as clients do not notice (kv/flow/pace.hpp). Borrows the clock.
+/// As fast as client latency allows (kv/flow/pace.hpp). Borrows the clock.
 class ForegroundGovernor final : public Governor {
  public:
   ForegroundGovernor(Clock& clock, Pace::Limits limits) : clock_(clock), pace_(limits) {}
@@ -50,6 +50,9 @@ class ForegroundGovernor final : public Governor {
 
   /// A client's request, or this node's part in it, was answered just now, and took so long.
   void served(Served what, Duration time) { pace_.request(clock_.now(), time, what); }
+
+  /// Another node replicated a client's write to this one, in a message of so many bytes.
+  void replicated(std::size_t bytes) { pace_.replicated(bytes + item_cost); }
 
  private:
   Clock& clock_;

@@ -1,7 +1,7 @@
 #include "kv/flow/pace.hpp"
 
 #include <algorithm>
-#include <cmath>
+#include <chrono>
 
 namespace ouro::kv {
 namespace {
@@ -10,11 +10,9 @@ using namespace std::chrono_literals;
 
 constexpr Duration window_time = 250ms;
 constexpr Duration listening_time = 200ms;
-constexpr Duration calming_time = 50ms;  // what was begun before is done by then
-constexpr Duration round_time = 5s;      // from one listening to the next
-// Of which the slowest in a hundred are told: fewer say nothing of them, more are old.
-constexpr std::size_t quiet_least = 50, quiet_enough = 512, quiet_most = 4096;
-constexpr Duration quiet_time = 60s;
+constexpr Duration calming_time = 50ms;        // what was begun before is done by then
+constexpr Duration round_time = 5s;            // from one listening to the next
+constexpr std::size_t baseline_samples = 100;  // fewer have no p99
 constexpr std::size_t window_most = 4096;
 // A decision takes so many requests, or what there are within so long.
 constexpr std::size_t requests_needed = 200;
@@ -23,19 +21,17 @@ constexpr Duration decide_within = 1s;
 constexpr std::size_t whole_share = 16;
 // What no client notices, whatever it is in relation.
 constexpr Duration unnoticed = 50us;
+// A node coordinates up to half of the writes that it stores. Those are not replicated to it, but
+// it misses them too while it is down.
+constexpr double missed_per_replicated = 2;
 
 Duration time_for(std::size_t bytes, std::uint64_t rate) {
   return Duration(
       static_cast<Duration::rep>(static_cast<double>(bytes) * 1e9 / static_cast<double>(rate)));
 }
 
-// One in a hundred takes longer than the slowest in a hundred, which few have told: so some more.
-constexpr double late_share = 0.0125;
-// What the rate gains in a decision while as many are late as may be.
-constexpr double growth = 1.0 / 16;
-
 /// What one in a hundred takes or exceeds.
-Duration slowest(std::vector<Duration> latencies) {
+Duration slowest(std::vector<Duration>& latencies) {
   const auto at = latencies.begin() + static_cast<std::ptrdiff_t>(latencies.size() * 99 / 100);
   std::ranges::nth_element(latencies, at);
   return *at;
@@ -43,8 +39,12 @@ Duration slowest(std::vector<Duration> latencies) {
 
 }  // namespace
 
-Pace::Pace(Limits limits)
-    : limits_{std::min(limits.least, limits.most), limits.most}, rate_(limits_.least) {}
+void Pace::limit(Limits limits) {
+  if (limits.priority == BackgroundPriority::recovery || limits.least > limits.most)
+    limits.least = limits.most;
+  limits_ = limits;
+  rate_ = std::clamp(rate_, limits_.least, limits_.most);
+}
 
 void Pace::set_wall(Instant now, WallTime wall) {
   const Duration in_round = std::chrono::microseconds(wall) % round_time;
@@ -65,38 +65,21 @@ void Pace::request(Instant now, Duration latency, Served what) {
 }
 
 /// After a window with background work.
-void Pace::Requests::compare() {
+void Pace::Requests::compare(BackgroundPriority priority) {
   count += window.size();
+  if (baseline == Duration()) return;
+  const Duration margin = priority == BackgroundPriority::latency ? baseline / 5 : baseline;
+  const Duration bar = baseline + std::max(margin, unnoticed);
   late += static_cast<std::size_t>(
-      std::ranges::count_if(window, [this](Duration latency) { return latency > bar; }));
-}
-
-double Pace::Requests::excess() const {
-  const double expected = static_cast<double>(count) * late_share;
-  return (static_cast<double>(late) - expected) / std::sqrt(1 + expected);
-}
-
-/// The oldest so many.
-void Pace::Requests::forget(std::size_t samples) {
-  quiet.erase(quiet.begin(), quiet.begin() + static_cast<std::ptrdiff_t>(samples));
-  quiet_since.erase(quiet_since.begin(),
-                    quiet_since.begin() + static_cast<std::ptrdiff_t>(samples));
+      std::ranges::count_if(window, [bar](Duration latency) { return latency > bar; }));
 }
 
 /// After a window without.
-void Pace::Requests::learn(Instant now) {
-  // When a flood of requests is over, what they took in it must be forgotten at once.
-  const bool telling = window.size() >= quiet_least / 2 && !quiet.empty();
-  if (telling && slowest(window) <= slowest(quiet) / 2) forget(quiet.size());
+void Pace::Requests::learn() {
   quiet.insert(quiet.end(), window.begin(), window.end());
-  quiet_since.resize(quiet.size(), now);
-  const auto old = std::ranges::upper_bound(quiet_since, now - quiet_time) - quiet_since.begin();
-  const std::size_t spare = quiet.size() - std::min(quiet.size(), quiet_enough);
-  forget(std::max(std::min(static_cast<std::size_t>(old), spare),
-                  quiet.size() - std::min(quiet.size(), quiet_most)));
-  if (quiet.size() < quiet_least) return;
-  const Duration usual = slowest(quiet);
-  bar = usual + std::max(usual / 20, unnoticed);
+  if (quiet.size() < baseline_samples) return;
+  baseline = slowest(quiet);
+  quiet.clear();
 }
 
 Instant Pace::admit(Instant now, std::size_t bytes) {
@@ -119,6 +102,7 @@ Instant Pace::admit_scan(Instant now, std::size_t bytes, Instant latest) {
 void Pace::roll(Instant now) {
   if (now < window_end_) return;
   judge(now);
+  rate_ = std::clamp(std::max(rate_, catch_up_rate(now)), limits_.least, limits_.most);
   const Duration in_round = (now.time_since_epoch() + wall_ahead_) % round_time;
   // Where nobody is served there is nothing to listen to.
   const bool listen =
@@ -126,7 +110,7 @@ void Pace::roll(Instant now) {
   window_ = listen ? Window::listening : Window::free;
   window_begun_ = now;
   window_end_ = now + time_of_window(in_round);
-  asked_ = 0;
+  asked_ = replicated_ = 0;
   for (Requests& kind : requests_) kind.window.clear();
 }
 
@@ -144,27 +128,34 @@ std::span<const Pace::Requests> Pace::telling() const {
   return wholes * whole_share >= wholes + parts[0].count + parts[1].count ? whole : parts;
 }
 
+/// The rate at which a replica makes up for a second of downtime in a second, if clients wrote then
+/// as they did in the window that ends now.
+std::uint64_t Pace::catch_up_rate(Instant now) const {
+  if (limits_.priority == BackgroundPriority::latency) return 0;
+  const std::chrono::duration<double> time = std::max(now - window_begun_, calming_time);
+  return static_cast<std::uint64_t>(missed_per_replicated * static_cast<double>(replicated_) /
+                                    time.count());
+}
+
 void Pace::judge(Instant now) {
   if (window_ != Window::worked) {
-    for (Requests& kind : requests_) kind.learn(now);
+    for (Requests& kind : requests_) kind.learn();
     return;
   }
-  for (Requests& kind : requests_) kind.compare();
+  for (Requests& kind : requests_) kind.compare(limits_.priority);
   worked_ += now - window_begun_;
   const std::span<const Requests> kinds = telling();
   const std::size_t count = kinds[0].count + kinds[1].count;
   if (count > 0 && count < requests_needed && worked_ < decide_within) return;
-  // Steps that go with how many were late end where as many are as may be, and need not tell chance
-  // from harm in every moment (stochastic approximation: Robbins and Monro 1951).
-  double excess = -1;
-  for (const Requests& kind : kinds)
-    if (kind.count > 0) excess = std::max(excess, kind.excess());
-  const double change = std::clamp(growth - excess / 4, -0.5, 0.125);
+  // One more than one in a hundred may be late by chance.
+  const bool harmful = std::ranges::any_of(
+      kinds, [](const Requests& kind) { return kind.late > 1 + kind.count / 100; });
   // A rate that was hardly used tells nothing of a greater one (as RFC 7661 has it for TCP).
   const bool used = time_for(moved_, rate_) >= worked_ / 2;
-  if (change < 0 || used)
-    rate_ = std::clamp(static_cast<std::uint64_t>(static_cast<double>(rate_) * (1 + change)),
-                       limits_.least, limits_.most);
+  if (harmful)
+    rate_ -= rate_ / 4;
+  else if (used)
+    rate_ += rate_ / 8;
   for (Requests& kind : requests_) kind.count = kind.late = 0;
   worked_ = Duration();
   moved_ = 0;

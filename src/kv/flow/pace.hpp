@@ -1,11 +1,10 @@
 // How much may background work do while clients are served?
 #pragma once
 
+#include "kv/flow/background_priority.hpp"
 #include "runtime/clock.hpp"
 
-#include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -17,35 +16,36 @@ namespace ouro::kv {
 /// would notice what becomes of reads. Those of other nodes' clients come here as parts.
 enum class Served : std::uint8_t { read, write, part_of_read, part_of_write };
 
-/// Decides from how clients' requests fare. Pure: no clock, no waiting.
+/// The rate of background work on one loop. Pure: no clock, no waiting.
 ///
-/// While background work runs it stands still for a moment every few seconds, and what clients'
-/// slowest requests take then is what they take without it (as BBR drains its queue to see the road
-/// as it is: Cardwell et al. 2016). In between the rate falls the faster the more requests take
-/// longer than that, beyond the one in a hundred that does anyway, and else rises slowly, as far as
-/// it is used.
+/// Background work pauses briefly every few seconds, and the p99 latency of client requests during
+/// the pause is the baseline (as in BBR: Cardwell et al. 2016). All nodes pause at the same wall
+/// time, or each would take the work of the others for the baseline. Between pauses, the rate rises
+/// while it is used and the p99 stays within a multiple of the baseline, and falls otherwise.
 ///
-/// All nodes and loops stand still at the same moments of the wall clock: who listens alone hears
-/// the work of the others, takes it for what requests are like, and slows down for nobody.
-///
-/// Whole requests tell of all nodes that they need. Where clients ask other nodes, what this one
-/// does for them tells how they fare here.
+/// | Priority | Multiple | Minimum rate |
+/// | latency  | 1.2      | Limits::least |
+/// | balanced | 2        | Also the rate of client writes, which is what a replica has missed |
+/// | recovery | None     | Limits::most |
 class Pace {
  public:
   struct Limits {
-    /// Below this it never goes, or what is waiting would never be done: 500,000 small hints take
-    /// about five minutes.
     std::uint64_t least = std::uint64_t{1408} << 10;
     std::uint64_t most = std::uint64_t{256} << 20;  ///< Bytes a second.
+    BackgroundPriority priority = BackgroundPriority::latency;
   };
   Pace() : Pace(Limits()) {}
-  explicit Pace(Limits limits);
+  explicit Pace(Limits limits) { limit(limits); }
 
   /// It is `wall` for all nodes. Before this is told nobody is to agree with.
   void set_wall(Instant now, WallTime wall);
 
   /// A client's request, or this node's part in it, was answered now and took so long.
   void request(Instant now, Duration latency, Served what);
+
+  /// Another node replicated a client's write to this one. `cost` is what admit() would be charged
+  /// for delivering the write later.
+  void replicated(std::size_t cost) noexcept { replicated_ += cost; }
 
   /// When `bytes` more may be moved: `now` or later. Counts them as moved then.
   Instant admit(Instant now, std::size_t bytes);
@@ -57,36 +57,30 @@ class Pace {
   std::uint64_t bytes_per_second() const noexcept { return rate_; }
 
   /// Other limits from now on.
-  void limit(Limits limits) {
-    limits_ = {std::min(limits.least, limits.most), limits.most};
-    rate_ = std::clamp(rate_, limits_.least, limits_.most);
-  }
+  void limit(Limits limits);
 
  private:
   enum class Window : std::uint8_t { free, worked, listening };
 
   /// One kind of requests.
   struct Requests {
-    std::vector<Duration> window;      // what they took in the present window; bounded
-    std::vector<Duration> quiet;       // and lately without background work, oldest first; bounded
-    std::vector<Instant> quiet_since;  // when each of those was answered, about
-    Duration bar = Duration::max();    // what takes longer is late
-    std::size_t count = 0, late = 0;   // beside background work, since the last decision
+    std::vector<Duration> window;     // latencies in the present window; bounded
+    std::vector<Duration> quiet;      // without background work, until they give a baseline
+    Duration baseline{};              // zero until it is known
+    std::size_t count = 0, late = 0;  // beside background work, since the last decision
 
-    void compare();
-    void learn(Instant now);
-    void forget(std::size_t samples);
-    /// How many more were late than may be, in units of what chance may do.
-    double excess() const;
+    void compare(BackgroundPriority priority);
+    void learn();
   };
 
   void roll(Instant now);
   Duration time_of_window(Duration in_round) const;
   void judge(Instant now);
   std::span<const Requests> telling() const;
+  std::uint64_t catch_up_rate(Instant now) const;
 
   Limits limits_;
-  std::uint64_t rate_;
+  std::uint64_t rate_ = 0;
   Instant free_at_{};
   Instant idle_at_{};  // if no more requests come
   Window window_ = Window::free;
@@ -94,6 +88,7 @@ class Pace {
   Duration wall_ahead_{};             // of Instants, but for whole rounds
   std::array<Requests, 4> requests_;  // by Served
   std::size_t asked_ = 0;             // in the window
+  std::size_t replicated_ = 0;        // bytes, in the window
   Duration worked_{};                 // since the last decision
   std::size_t moved_ = 0;             // bytes, since then
 };

@@ -13,7 +13,10 @@ namespace {
 using namespace std::chrono_literals;
 
 // Most of what a message costs it costs however little is in it. The target takes it in bit by bit.
-constexpr std::size_t delivery_bytes = 48 << 10;
+// Deliveries are sequential, so they grow while they are quick: otherwise round trips and syncs
+// would limit the rate before the throttle does.
+constexpr std::size_t delivery_bytes_min = 48 << 10, delivery_bytes_max = 384 << 10;
+constexpr Duration quick_delivery = 200ms;
 // What is read at once, to be brought in another order.
 constexpr std::size_t read_bytes = 1 << 20;
 constexpr Duration look_again = 500ms;
@@ -173,7 +176,9 @@ Task<Status> HintCourier::tell_of_dropped(Round& round) {
 }
 
 Task<Status> HintCourier::bring_all(Round& round) {
+  Clock& clock = parts_.loop.clock();
   std::string next = hint_prefix(round.target);
+  std::size_t delivery_bytes = delivery_bytes_min;
   while (true) {
     Result<HintPage> page = co_await parts_.reader.page(round.target, std::move(next), read_bytes,
                                                         parts_.metadata.view());
@@ -188,6 +193,7 @@ Task<Status> HintCourier::bring_all(Round& round) {
       batch.push_back(std::move(rows[i]));
       if (bytes < delivery_bytes && i + 1 < rows.size()) continue;
       if (stopped(round.target)) co_return Error{ErrorCode::closed, "deliveries were stopped"};
+      const Instant began = clock.now();
       const Status brought = co_await bring_batch(round, std::move(batch));
       batch.clear();
       bytes = 0;
@@ -195,8 +201,11 @@ Task<Status> HintCourier::bring_all(Round& round) {
       rounds_[round.target].moved += round.owed;
       co_await parts_.governor.admit(std::exchange(round.owed, 0));
       // Where all stay there was nothing to wait for, and clients' requests must get in between.
-      co_await sleep_until(parts_.loop.clock(), parts_.loop.clock().now());
+      co_await sleep_until(clock, clock.now());
       if (!brought) co_return brought;
+      const bool quick = clock.now() - began < quick_delivery;
+      delivery_bytes = std::clamp(quick ? delivery_bytes * 2 : delivery_bytes / 2,
+                                  delivery_bytes_min, delivery_bytes_max);
     }
   }
 }

@@ -15,7 +15,7 @@ namespace {
 
 // They are looked at and merged as one, and then comes a pause: not only this node's clients would
 // wait for a loop that is busy for long, but all who share its processor.
-constexpr std::size_t in_one_go = 8;
+constexpr std::size_t in_one_go = 32;
 
 bool has_all(const DotSet& seen, const std::vector<Dot>& dots) {
   return !dots.empty() &&

@@ -1,0 +1,58 @@
+// Sends fetches to other replicas, several in one message where possible.
+#pragma once
+
+#include "kv/replica/part.hpp"
+#include "kv/wire/wire.hpp"
+#include "runtime/inbox.hpp"
+#include "runtime/tracer.hpp"
+
+#include <map>
+#include <memory>
+#include <variant>
+
+namespace ouro::kv {
+
+/// A replica's response to a fetch.
+struct FetchResult {
+  NodeId node{};
+  bool digest_only = false;
+  Result<FetchAnswer> fetched = FetchAnswer{};
+  Duration time{};  ///< From the request to the response.
+};
+
+/// A replica's response to a read repair.
+struct RepairResult {
+  NodeId node{};
+  Status status;
+};
+
+using ReadInbox = Inbox<std::variant<FetchResult, RepairResult>>;
+
+/// Fetches for one peer that start in the same turn of the loop share a message. Nothing waits for
+/// a bundle to fill. The peer responds at once with what it has in memory, so a disk read delays no
+/// other fetch; the rest are sent again singly. For use on one loop.
+class ReplicaFetcher {
+ public:
+  struct Fetch {
+    FetchOrder order;
+    Instant deadline;
+    std::shared_ptr<ReadInbox> inbox;  ///< Receives exactly one FetchResult.
+  };
+
+  /// The bounds of a bundle: fetches, and bytes of their responses.
+  static constexpr std::size_t bundle_fetches_max = 64, bundle_bytes_max = 256 << 10;
+
+  explicit ReplicaFetcher(Collaborators with) : with_(with) {}
+
+  /// `span` ends when the response arrives. A traced fetch is never bundled.
+  void start(NodeId node, Fetch fetch, OpenSpan span);
+
+ private:
+  struct Bundle;
+  static Task<void> send(Collaborators with, NodeId node, std::shared_ptr<Bundle> open);
+
+  Collaborators with_;
+  std::map<NodeId, std::weak_ptr<Bundle>> bundles_;  // the newest for each peer
+};
+
+}  // namespace ouro::kv

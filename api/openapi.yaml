@@ -480,11 +480,31 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [cluster, time_us, nodes]
+                required: [cluster, time_us, era, nodes]
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
                   time_us: { type: integer, description: Microseconds since 1970. }
+                  era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: The number of nodes that own data. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/era:
+    post:
+      operationId: post_backup_era
+      tags: [backup]
+      summary: Raise the era of future strong buckets
+      description: The ETags and fencing tokens of a strong bucket that is created afterwards exceed all those of eras up to this one.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [above]
+              properties:
+                above: { type: integer, minimum: 0, maximum: 1048574 }
+      responses:
+        "204": { description: The cluster's era is at least this one. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/buckets:
@@ -515,7 +535,7 @@ paths:
       tags: [backup]
       summary: Get the properties and the generation of a bucket
       parameters:
-        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints." }
+        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints and held locks." }
       responses:
         "200":
           description: The bucket.
@@ -530,6 +550,7 @@ paths:
                   generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   empty: { type: boolean }
+                  bytes: { type: integer, description: "Strong buckets: an estimate of the size." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     put:
@@ -562,7 +583,8 @@ paths:
       summary: Read a page of a token range
       description: >-
         Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
-        if an arc has no read quorum.
+        if an arc has no read quorum. A strong bucket is read whole, in key order, from one cut and without its leased keys; the read
+        fails with 410 if the cut is lost.
       parameters:
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }

@@ -58,7 +58,7 @@ class RecordIterator {
 /// The response to one read of a token range.
 struct RecordPage {
   std::string cursor{};  ///< Continues the read. Empty: this is the last page.
-  /// The token up to which the range is read.
+  /// The token up to which the range is read; 0 in a strong bucket, which is read in key order.
   std::uint64_t token = 0;
   /// Nodes that were not read. They may hold hints or writes that no other node has.
   std::vector<std::string> missed{};

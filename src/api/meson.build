@@ -116,6 +116,7 @@ api = declare_dependency(
     'strong/response_json.cpp',
     'strong/shard_routes.cpp',
     'strong/strong_call.cpp',
+    'backup/strong_records.cpp',
     openapi,
     webui_source,
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),

@@ -15,7 +15,8 @@ namespace ouro::backup {
 struct ClusterInfo {
   std::uint64_t id = 0;
   WallTime time = 0;
-  unsigned nodes = 1;  ///< That own data.
+  std::uint64_t era = 0;  ///< The highest issued to a strong bucket.
+  unsigned nodes = 1;     ///< That own data.
 };
 
 struct NamePage {
@@ -26,13 +27,14 @@ struct NamePage {
 
 struct BucketState {
   BucketInfo info{};
-  bool empty = false;  ///< Known only if it was asked for.
+  std::uint64_t size_estimate = 0;  ///< Bytes; known for strong buckets only.
+  bool empty = false;               ///< No keys and no locks. Known only if it was asked for.
 };
 
 struct PageRequest {
   std::string bucket{};
   std::uint64_t generation = 0;
-  TokenRange range{};
+  TokenRange range{};  ///< The whole ring for a strong bucket.
   std::size_t limit = 10'000;
   std::string cursor{};
 };
@@ -45,7 +47,7 @@ struct RecordBatch {
 };
 
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).
-/// Error stale_epoch means that the bucket has another generation.
+/// Error stale_epoch means that the bucket has another generation, or that its cut was lost.
 /// Thread-safe.
 class Cluster {
  public:
@@ -61,6 +63,8 @@ class Cluster {
   virtual Result<std::string> export_access() = 0;
 
   virtual Status import_access(const std::string& access) = 0;
+  /// Strong buckets that are created afterwards get an era above this one.
+  virtual Status raise_era(std::uint64_t above) = 0;
   virtual Status configure(const std::string& bucket, const std::string& properties) = 0;
   /// Deletes all keys. Succeeds if there is no such bucket.
   virtual Status drop(const std::string& bucket, bool keep_properties) = 0;

@@ -52,12 +52,12 @@ Result<T> parse_response(const Result<std::string>& response,
 class HttpCluster final : public Cluster {
  public:
   HttpCluster(std::vector<client::Endpoint> nodes, client::Credentials credentials)
-      : nodes_(std::move(nodes)), credentials_(std::move(credentials)) {}
+      : nodes_(std::move(nodes)), rotated_(nodes_), credentials_(std::move(credentials)) {}
 
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
       return ClusterInfo{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
-                         json.at("time_us"), json.at("nodes")};
+                         json.at("time_us"), json.at("era"), json.at("nodes")};
     });
   }
 
@@ -89,9 +89,10 @@ class HttpCluster final : public Cluster {
     const std::string target = bucket_path("buckets", name) + (check_empty ? "?empty=1" : "");
     return parse_response<BucketState>(send("GET", target), [](const nlohmann::json& json) {
       const nlohmann::json& properties = json.at("properties");
-      BucketInfo info{json.at("name"), json.at("configured"), json.at("generation"),
-                      properties.dump()};
-      return BucketState{std::move(info), json.value("empty", false)};
+      BucketInfo info{json.at("name"), json.at("configured"), properties.at("conflict") == "strong",
+                      json.at("generation"), properties.dump()};
+      return BucketState{std::move(info), json.value("bytes", std::uint64_t{0}),
+                         json.value("empty", false)};
     });
   }
 
@@ -109,6 +110,10 @@ class HttpCluster final : public Cluster {
 
   Status import_access(const std::string& access) override {
     return status_of(send("POST", "/v1/auth/import", access));
+  }
+
+  Status raise_era(std::uint64_t above) override {
+    return status_of(send("POST", "/v1/backup/era", fmt::format(R"({{"above":{}}})", above)));
   }
 
   Status configure(const std::string& bucket, const std::string& properties) override {
@@ -136,7 +141,10 @@ class HttpCluster final : public Cluster {
                            const char* content_type = "application/json") {
     std::vector<std::pair<std::string, std::string>> fields;
     if (!body.empty()) fields.emplace_back("Content-Type", content_type);
-    Result<client::Answer> answer = clients_.with_client([&](client::Client& client) {
+    // A node reports the generation that a drop or a creation through it has produced. Another
+    // node might still report the previous one.
+    auto& pool = target.starts_with("/v1/backup/buckets/") ? first_node_clients_ : clients_;
+    Result<client::Answer> answer = pool.with_client([&](client::Client& client) {
       return client.send(method, target, std::string(body), fields, cluster_request_timeout);
     });
     if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
@@ -148,14 +156,17 @@ class HttpCluster final : public Cluster {
 
   /// Each client prefers another node. The pool calls this under its mutex.
   client::Client make_client() {
-    client::Client client(nodes_, credentials_);
-    std::ranges::rotate(nodes_, nodes_.begin() + 1);
+    client::Client client(rotated_, credentials_);
+    std::ranges::rotate(rotated_, rotated_.begin() + 1);
     return client;
   }
 
-  std::vector<client::Endpoint> nodes_;
+  const std::vector<client::Endpoint> nodes_;
+  std::vector<client::Endpoint> rotated_;
   const client::Credentials credentials_;
   ClientPool<client::Client> clients_{[this] { return make_client(); }};
+  ClientPool<client::Client> first_node_clients_{
+      [this] { return client::Client(nodes_, credentials_); }};
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "backup/operations/verify.hpp"
 #include "base/hash.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
@@ -99,6 +100,7 @@ struct MemoryCluster final : Cluster {
     std::map<std::uint64_t, std::string> records{};  ///< By token.
     std::string properties{};                        ///< Empty: not configured.
     std::uint64_t generation = 1;
+    std::uint64_t era = 0;  ///< Not 0: it is strong.
   };
 
   MemoryCluster(FakeEnvironment& its, std::uint64_t its_id) : environment(its), id(its_id) {}
@@ -122,7 +124,7 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
-      return Result<ClusterInfo>({id, environment.wall(), 3});
+      return Result<ClusterInfo>({id, environment.wall(), era, 3});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
@@ -136,14 +138,20 @@ struct MemoryCluster final : Cluster {
     return environment.step("bucket " + name, [&]() -> Result<BucketState> {
       const Bucket& found = buckets[name];
       const bool configured = !found.properties.empty();
-      return BucketState{{name, configured, found.generation, configured ? found.properties : "{}"},
+      const std::string properties = configured ? found.properties : "{}";
+      return BucketState{{name, configured, found.era != 0, found.generation, properties},
+                         0,
                          found.records.empty()};
     });
   }
   Result<RecordPage> read(const PageRequest& request) override {
     return environment.step("read " + request.bucket, [&]() -> Result<RecordPage> {
-      const Bucket& from = buckets[request.bucket];
-      if (from.generation != request.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      const Bucket& live = buckets[request.bucket];
+      if (live.generation != request.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      if (live.era != 0 && request.cursor.empty()) cuts[request.bucket] = live;
+      if (live.era != 0 && !cuts.contains(request.bucket))
+        return Error{ErrorCode::stale_epoch, "the cut is lost"};
+      const Bucket& from = live.era != 0 ? cuts[request.bucket] : live;
       RecordPage page{"", 0, down};
       auto at = from.records.lower_bound(request.cursor.empty() ? request.range.first
                                                                 : std::stoull(request.cursor));
@@ -160,9 +168,18 @@ struct MemoryCluster final : Cluster {
     access = json;
     return {};
   }
+  Status raise_era(std::uint64_t above) override {
+    return environment.step("raise era", [&] {
+      era = std::max(era, above);
+      return Status();
+    });
+  }
   Status configure(const std::string& name, const std::string& properties) override {
     return environment.step("configure " + name, [&] {
-      buckets[name].properties = properties;
+      Bucket& changed = buckets[name];
+      changed.properties = properties;
+      if (changed.era == 0 && properties.find("strong") != std::string::npos)
+        changed = {{}, properties, changed.generation + 1, ++era};
       return Status();
     });
   }
@@ -176,6 +193,8 @@ struct MemoryCluster final : Cluster {
     return environment.step("write " + batch.bucket, [&]() -> Result<std::uint64_t> {
       Bucket& to = buckets[batch.bucket];
       if (to.generation != batch.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
+        return Error{ErrorCode::io, "value_too_large"};
       for (RecordIterator each(batch.records); each.next(); ++keys_written) {
         std::string& stored = to.records[hash64(each.record().key)];
         if (batch.repeated) stored.clear();
@@ -188,6 +207,8 @@ struct MemoryCluster final : Cluster {
   FakeEnvironment& environment;
   std::uint64_t id;
   std::map<std::string, Bucket> buckets;
+  std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.
+  std::uint64_t era = 0;
   std::string access = "{}";
   std::vector<std::string> down;
   bool encrypts = false;
@@ -201,6 +222,12 @@ struct BackupWorld {
     source.fill("large", 60, "some value");
     source.buckets["large"].properties = R"({"n":2})";
     source.buckets["empty"].properties = R"({"ttl":5})";
+  }
+
+  /// A bucket "ledger" whose value_max is below the size of its values.
+  void add_strong_bucket() {
+    source.buckets["ledger"] = {{}, R"({"conflict":"strong","value_max":1})", 1, source.era = 7};
+    source.fill("ledger", 40, "first");
   }
 
   Repository repository() { return {store, environment, keys, std::chrono::seconds(60)}; }

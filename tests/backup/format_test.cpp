@@ -19,11 +19,13 @@ TEST_CASE("every changed byte of a manifest is detected, with a key even under a
   SeededRandom random(1);
   const MasterKey key(SecretKey::generate(random));
   Manifest manifest{
-      {"id", 7, 1, 2}, "{}", {{{"b", true, 3, "{}"}, {{{0, 9}, 4, 5, {sha256("x")}}}}}};
+      {"id", 7, 1, 2}, 6, "{}", {{{"b", true, true, 3, "{}"}, {{{0, 9}, 4, 5, {sha256("x")}}}}}};
   const std::string object = seal_manifest(manifest, &key, random);
   const auto opened = open_manifest(*check_object(object, ObjectKind::manifest), &key);
   REQUIRE(opened.has_value());
   CHECK(opened->buckets.at(0).segments.at(0).chunks == std::vector{sha256("x")});
+  CHECK(opened->era == 6);
+  CHECK(opened->buckets.at(0).info.strong);
   CHECK(seal_manifest(manifest, &key, random) != object);  // each has its own salt
   for (std::size_t at = 0; at < object.size(); ++at) {
     CAPTURE(at);

@@ -103,6 +103,7 @@ TEST_CASE("a fault at any step of a backup harms no earlier one, and the backup 
 
 TEST_CASE("a fault at any step of a restore is repaired by repeating the command") {
   BackupWorld base;
+  base.add_strong_bucket();
   REQUIRE(base.create().has_value());
   for (const Fault fault : {Fault::crash, Fault::one_timeout}) {
     bool reached = true;
@@ -110,12 +111,14 @@ TEST_CASE("a fault at any step of a restore is repaired by repeating the command
       CAPTURE(step);
       BackupWorld world;
       world.store.objects = base.store.objects;
+      world.add_strong_bucket();
       world.target.fill("large", 70, "to be replaced");
       inject(world, fault, step, reached);
       const bool finished = world.restore(replacing()).has_value();
       world.heal();
       REQUIRE((finished || fault == Fault::crash));
       if (!finished) REQUIRE(world.restore(replacing()).has_value());
+      REQUIRE(world.target.buckets["ledger"].era > world.source.era);
       REQUIRE(world.target.contents() == world.source.contents());
     }
   }
@@ -195,6 +198,68 @@ TEST_CASE(
   CHECK(world.target.contents() == world.source.contents());
 }
 
+TEST_CASE("a strong bucket is one cut, and is read again if that is lost") {
+  for (const int losses : {0, 2, 100}) {
+    CAPTURE(losses);
+    BackupWorld world;
+    world.add_strong_bucket();
+    int reads = 0, lost = 0;
+    MemoryCluster::Bucket last_cut;
+    world.environment.fault = [&](const std::string& step) {
+      if (step != "after read ledger") return Status();
+      world.source.fill("ledger", 40, "value " + std::to_string(++reads));
+      if (world.source.cuts.contains("ledger")) last_cut = world.source.cuts["ledger"];
+      if (reads % 3 == 0 && lost++ < losses) world.source.cuts.clear();
+      return Status();
+    };
+    const auto created = world.create();
+    world.heal();
+    CHECK((world.environment.notices.find("restarting bucket ledger") != std::string::npos) ==
+          (losses > 0));
+    if (losses == 100) {
+      CHECK(created.error().code == ErrorCode::busy);
+      CHECK(world.store.names("manifests/").empty());
+      continue;
+    }
+    REQUIRE(created.has_value());
+    REQUIRE(world.restore().has_value());
+    CHECK(world.target.buckets["ledger"].records == last_cut.records);
+    CHECK(world.target.buckets["ledger"].properties == last_cut.properties);
+  }
+}
+
+TEST_CASE("a restored strong bucket is created anew, in an era above the backup's") {
+  BackupWorld world;
+  world.add_strong_bucket();
+  REQUIRE(world.create().has_value());
+  REQUIRE(world.restore({"", {"small"}}).has_value());
+  CHECK(world.target.era == 0);
+
+  world.target.fill("ledger", 1, "precious");
+  const std::string before = world.target.contents();
+  world.environment.fault = [](const std::string& step) {
+    return step == "raise era" ? Error{ErrorCode::io, "feature level"} : Status();
+  };
+  CHECK(!world.restore(replacing()));
+  CHECK(world.target.contents() == before);
+  world.heal();
+
+  for (const std::uint64_t era : {7U + 1024 + 1, 7U + 1024 + 2}) {
+    REQUIRE(world.restore(replacing()).has_value());
+    CHECK(world.target.buckets["ledger"].era == era);
+    CHECK(world.target.contents() == world.source.contents());
+  }
+}
+
+TEST_CASE("only a cluster that cannot know the backup's later eras skips some") {
+  Manifest manifest{{"id", 1}, 7};
+  CHECK(era_to_exceed(manifest, true, {1, 0, 7}) == 0);
+  CHECK(era_to_exceed(manifest, true, {1, 0, 6}) == 1031);
+  CHECK(era_to_exceed(manifest, true, {2, 0, 9}) == 1031);
+  manifest.era = 1'048'000;
+  CHECK(era_to_exceed(manifest, true, {2}) == manifest.era);
+}
+
 TEST_CASE("prune counts complete backups for each cluster, and deletes only what it understands") {
   BackupWorld world;
   world.target.fill("other", 2, "of the second cluster");
@@ -249,7 +314,7 @@ TEST_CASE("an encrypted backup needs its key, except to be pruned") {
 }
 
 TEST_CASE("quorums are lowered to the size of the target cluster") {
-  const auto fitted = fit_properties({"b", true, 1, R"({"n":5,"r":"quorum","w":4})"}, 3);
+  const auto fitted = fit_properties({"b", true, false, 1, R"({"n":5,"r":"quorum","w":4})"}, 3);
   CHECK(fitted->final == R"({"n":5,"r":"quorum","w":3})");
   CHECK(fitted->lowered);
 }

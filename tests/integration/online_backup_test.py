@@ -134,6 +134,15 @@ class OnlineBackupTest(BackupTest):
             self.assertEqual(node.ask("POST", "/v1/backup/records/b", body).status, 400)
         for query in ("cursor=AAAA", "first=x", "first=2&last=1", "limit=0"):
             self.assertEqual(node.ask("GET", f"/v1/backup/records/b?{query}").status, 400, query)
+        for body in ("", '{"above":-1}', '{"above":1048575}', '{"above":99999999999}'):
+            self.assertIn(node.ask("POST", "/v1/backup/era", body).status, (400, 422), body)
+        for above in (40, 30):
+            self.assertEqual(node.ask("POST", "/v1/backup/era", json.dumps({"above": above})).status, 204)
+            self.assertEqual(node.ask("GET", "/v1/backup").json()["era"], 40)
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong"}').status, 201)
+        self.assertEqual(node.ask("POST", "/v1/backup/records/s", record).status, 400)
+        for query in ("cursor=AAAA", "first=1", "limit=0"):
+            self.assertEqual(node.ask("GET", f"/v1/backup/records/s?{query}").status, 400, query)
         before = node.ask("GET", "/v1/backup/buckets/b?empty=1").json()
         self.assertFalse(before["empty"])
         self.assertEqual(node.ask("DELETE", "/v1/backup/buckets/b").status, 204)

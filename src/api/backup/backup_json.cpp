@@ -2,6 +2,7 @@
 
 #include "api/admin/bucket_json.hpp"
 #include "api/http/json_parts.hpp"
+#include "api/http/json_reader.hpp"
 #include "api/http/text.hpp"
 
 #include <utility>
@@ -9,8 +10,10 @@
 namespace ouro::api {
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now) {
-  return dump_json(Json{
-      {"cluster", hex16(view.cluster())}, {"time_us", now}, {"nodes", state.table.seats.size()}});
+  return dump_json(Json{{"cluster", hex16(view.cluster())},
+                        {"time_us", now},
+                        {"era", state.era},
+                        {"nodes", state.table.seats.size()}});
 }
 
 std::string bucket_names_json(const kv::BucketNames& page) {
@@ -28,7 +31,15 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
     properties.erase(read_only);
   document["properties"] = std::move(properties);
   if (contents.empty) document["empty"] = *contents.empty;
+  if (contents.bytes) document["bytes"] = *contents.bytes;
   return dump_json(document);
+}
+
+Checked<std::uint64_t> parse_era_request(std::string_view body) {
+  JsonReader reader(body);
+  const std::uint64_t above = reader.number("above");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return above;
 }
 
 }  // namespace ouro::api

@@ -1,6 +1,7 @@
 // The JSON documents of /v1/backup.
 #pragma once
 
+#include "api/http/problem.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/backup/backup_source.hpp"
 
@@ -17,9 +18,13 @@ std::string bucket_names_json(const kv::BucketNames& page);
 
 struct BucketContents {
   std::optional<bool> empty{};
+  std::optional<std::uint64_t> bytes{};
 };
 /// "properties" has only what a PUT can set.
 std::string backup_bucket_json(const cluster::State& state, const std::string& name,
                                std::uint64_t generation, const BucketContents& contents);
+
+/// {"above":N}. Problem: bad_body.
+Checked<std::uint64_t> parse_era_request(std::string_view body);
 
 }  // namespace ouro::api

@@ -1,13 +1,19 @@
 // /v1/backup: what `ouro backup` reads and writes.
+#include "api/admin/cluster_problem.hpp"
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
+#include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/admin.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -91,6 +97,15 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
   return keys.size() - batch.records.size();
 }
 
+Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket, Instant deadline) {
+  strong::AdminRequest request{std::move(bucket), "", deadline};
+  const auto shards = co_await with.strong_admin->status(std::move(request));
+  std::uint64_t bytes = 0;
+  if (shards)
+    for (const strong::ShardStatus& shard : *shards) bytes += shard.bytes.value_or(0);
+  co_return bytes;
+}
+
 /// Handlers in tests can be without a store.
 HttpResponse no_backups(const Call& call) {
   return problem_response(Problem(404, "no_such_route", "this node serves no backups"), call.asked);
@@ -124,12 +139,20 @@ Task<HttpResponse> get_backup_bucket(Call call) {
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
   const kv::RangeRead& range = query->range;
-  const auto state = with.administration.state();
+  const bool is_strong = is_strong_bucket(with, range.bucket);
   BucketContents contents;
   if (query->empty) {
-    const Checked<bool> empty = co_await is_ordinary_empty(with, range.bucket, range.deadline);
+    const auto is_empty = is_strong ? is_strong_empty : is_ordinary_empty;
+    const Checked<bool> empty = co_await is_empty(with, range.bucket, range.deadline);
     if (!empty) co_return problem_response(empty.error(), call.asked);
     contents.empty = *empty;
+  }
+  if (is_strong) contents.bytes = co_await strong_bucket_size(with, range.bucket, range.deadline);
+  const auto state = with.administration.state();
+  if (cluster::bucket(*state, range.bucket).generation != range.generation) {
+    const kv::Failure changed{kv::FailureCode::stale_epoch,
+                              "the bucket changed during the request; try again", true};
+    co_return problem_response(problem_of(changed), call.asked);
   }
   co_return json_response(call.asked,
                           backup_bucket_json(*state, range.bucket, range.generation, contents));
@@ -140,8 +163,13 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (with.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  const kv::Outcome<RecordPage> page = co_await with.backup->read(query->range);
-  if (!page) co_return problem_response(problem_of(page.error()), call.asked);
+  std::optional<Problem> outdated = problem_with_generation(with, query->range);
+  if (outdated) co_return problem_response(*outdated, call.asked);
+  const auto read = is_strong_bucket(with, call.name.bucket) ? read_strong : read_ordinary;
+  const Checked<RecordPage> page = co_await read(with, query->range);
+  outdated = problem_with_generation(with, query->range);
+  if (outdated) co_return problem_response(*outdated, call.asked);
+  if (!page) co_return problem_response(page.error(), call.asked);
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "application/octet-stream");
   set_body(response, call.asked, SharedBytes(encode_record_page(*page)));
@@ -159,7 +187,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_generation(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
-  problem = co_await restore_ordinary(call, batch);
+  const auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
+  problem = co_await restore(call, batch);
   if (auto changed = problem_with_generation(with, query->range)) problem = std::move(changed);
   if (!problem)
     co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +
@@ -167,6 +196,23 @@ Task<HttpResponse> post_backup_records(Call call) {
   // Other keys may be written. This also keeps a client from resending it without `repeated`.
   problem->indeterminate = problem->indeterminate || problem->retryable;
   co_return problem_response(*problem, call.asked);
+}
+
+Task<HttpResponse> post_backup_era(Call call) {
+  const Services& with = call.services;
+  const Checked<std::uint64_t> above = parse_era_request(call.request.body.view());
+  if (!above) co_return problem_response(above.error(), call.asked);
+  const Instant deadline = with.clock.now() + backup_request_time;
+  // Saturates, so that the metadata rejects a number that is too large.
+  cluster::CommandBody command = cluster::RaiseEra{static_cast<cluster::Era>(
+      std::min<std::uint64_t>(*above, std::numeric_limits<cluster::Era>::max()))};
+  Task<Result<cluster::Applied>> raising =
+      with.administration.carry_out(std::move(command), origin_of(call), deadline);
+  const Result<cluster::Applied> applied = co_await std::move(raising);
+  if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
+  call.caller.describe_change(applied->what);
+  co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
+  co_return new_response(204, call.asked);
 }
 
 }  // namespace ouro::api

@@ -1,7 +1,10 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::api {
@@ -20,17 +23,53 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   return put;
 }
 
-/// Writes all values, oldest first, with the context of one read. They replace what an earlier
-/// attempt left, and become siblings of each other.
+/// Whether the stored values are the record's oldest ones, and not yet all of them.
+bool is_partly_restored(const std::vector<kv::FoundValue>& stored, const BackupRecord& record) {
+  const auto same = [](const kv::FoundValue& found, const RecordValue& value) {
+    return found.value.view() == value.bytes && found.content_type == value.content_type &&
+           found.meta == value.meta && found.expires == value.expires;
+  };
+  return !stored.empty() && stored.size() < record.values.size() &&
+         std::equal(stored.rbegin(), stored.rend(), record.values.rbegin(), same);
+}
+
+/// Below feature level 2, replicas apply the limits of client writes to restored values too.
+std::optional<Problem> problem_with_siblings(const cluster::View& view, const RestoreBatch& batch) {
+  if (view.feature_level() >= 2) return std::nullopt;
+  for (const BackupRecord& record : batch.records) {
+    std::size_t size = 0;
+    for (const RecordValue& value : record.values) size += value.bytes.size();
+    if (record.values.size() > view.bucket(batch.bucket).siblings_max ||
+        size > kv::siblings_size_max)
+      return Problem(422, "refused",
+                     "a key has more siblings than a client may write; storing it needs feature "
+                     "level 2, so finish the upgrade first");
+  }
+  return std::nullopt;
+}
+
+/// Writes the values, oldest first, with one context, so that they replace what was there and
+/// become siblings of each other. Each write carries all siblings to the replicas, so a very large
+/// key can outlast a request; the next request continues where that one stopped.
 Task<void> replace_key(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
                        std::optional<Problem>& problem) {
   if (problem) co_return;
   kv::Get get{{batch.bucket, std::string(record.key)}, std::nullopt, batch.deadline};
   const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
-  if (!found) problem = problem_of(found.error());
-  for (auto value = record.values.rbegin(); !problem && value != record.values.rend(); ++value) {
-    kv::Put put = restoring_put(with, batch, record.key, *value);
-    put.context = found->context;
+  if (!found) {
+    problem = problem_of(found.error());
+    co_return;
+  }
+  std::size_t left = record.values.size();
+  std::string context = found->context;
+  if (is_partly_restored(found->values, record)) {
+    left -= found->values.size();
+    const kv::KeyName name{batch.bucket, std::string(record.key)};
+    context = kv::encode_context(kv::place(with.metadata.view(), name).key_hash, kv::DotSet());
+  }
+  while (!problem && left > 0) {
+    kv::Put put = restoring_put(with, batch, record.key, record.values[--left]);
+    put.context = context;
     const kv::Outcome<kv::Written> written = co_await with.coordinator.put(std::move(put));
     if (!written) problem = problem_of(written.error());
   }
@@ -40,6 +79,8 @@ Task<void> replace_key(const Services& with, const RestoreBatch& batch, const Ba
 
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch) {
   const Services& with = call.services;
+  std::optional<Problem> problem = problem_with_siblings(*with.metadata.view(), batch);
+  if (problem) co_return problem;
   // New keys with one value, which is nearly all, share messages and disk syncs.
   std::vector<kv::Write> writes;
   std::vector<const BackupRecord*> together, alone;
@@ -54,7 +95,6 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
     for (std::size_t i = 0; i < outcomes.size(); ++i)
       if (!outcomes[i] || !*outcomes[i]) alone.push_back(together[i]);
   }
-  std::optional<Problem> problem;
   std::vector<Task<void>> operations;
   operations.reserve(alone.size());
   for (const BackupRecord* const record : alone)
@@ -62,6 +102,12 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;
+}
+
+Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request) {
+  kv::Outcome<RecordPage> page = co_await with.backup->read(std::move(request));
+  if (!page) co_return problem_of(page.error());
+  co_return std::move(*page);
 }
 
 Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline) {

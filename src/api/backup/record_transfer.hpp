@@ -1,4 +1,4 @@
-// What the backup routes do with the records of a bucket.
+// What the backup routes do with the records of ordinary and of strong buckets.
 #pragma once
 
 #include "api/http/route.hpp"
@@ -34,8 +34,14 @@ struct RestoreBatch {
 
 // After a problem some of the keys may be written; the request can be repeated with `repeated`.
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch);
+Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch);
 
-/// Whether the bucket has no keys, counting hints.
+Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request);
+/// A page of one cut of a strong bucket, without the keys that belong to leases.
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request);
+
+/// Whether the bucket has no keys, counting hints, and no held locks.
 Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline);
+Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, Instant deadline);
 
 }  // namespace ouro::api

@@ -33,6 +33,7 @@ Task<HttpResponse> get_backup_buckets(Call call);
 Task<HttpResponse> get_backup_bucket(Call call);
 Task<HttpResponse> get_backup_records(Call call);
 Task<HttpResponse> post_backup_records(Call call);
+Task<HttpResponse> post_backup_era(Call call);
 
 // strong/strong_call.cpp: whether the routes above pass a call on to those below.
 bool is_strong_bucket(const Services& services, std::string_view bucket);

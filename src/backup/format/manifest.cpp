@@ -30,7 +30,7 @@ void put_summary(std::string& out, const Summary& summary) {
 
 void put_bucket(std::string& out, const BucketBackup& bucket) {
   put_sized(out, bucket.info.name);
-  put_varint(out, bucket.info.configured ? 1 : 0);
+  put_varint(out, (bucket.info.configured ? 1 : 0) + (bucket.info.strong ? 2 : 0));
   put_varint(out, bucket.info.generation);
   put_sized(out, bucket.info.properties);
   put_varint(out, bucket.segments.size());
@@ -47,7 +47,9 @@ void put_bucket(std::string& out, const BucketBackup& bucket) {
 BucketBackup read_bucket(Reader& reader, std::span<const Digest>& chunks) {
   BucketBackup bucket;
   bucket.info.name = reader.sized();
-  bucket.info.configured = reader.varint_up_to(1) == 1;
+  const std::uint64_t flags = reader.varint_up_to(3);
+  bucket.info.configured = (flags & 1) != 0;
+  bucket.info.strong = (flags & 2) != 0;
   bucket.info.generation = reader.varint();
   bucket.info.properties = reader.sized();
   for (std::uint64_t left = read_count(reader); left > 0 && reader.ok(); --left) {
@@ -80,6 +82,7 @@ void count_totals(Manifest& manifest) {
 std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random& random) {
   std::string open, content;
   put_summary(open, manifest.summary);
+  put_varint(content, manifest.era);
   put_sized(content, manifest.access);
   put_varint(content, manifest.buckets.size());
   for (const BucketBackup& bucket : manifest.buckets) {
@@ -115,6 +118,7 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   if (!index) return index.error();
   Manifest manifest{index->summary};
   Reader reader(*content);
+  manifest.era = reader.varint();
   manifest.access = reader.sized();
   std::span<const Digest> chunks = index->chunks;
   for (std::uint64_t left = read_count(reader); left > 0 && reader.ok(); --left)

@@ -32,6 +32,7 @@ struct Segment {
 struct BucketInfo {
   std::string name{};
   bool configured = false;  ///< Otherwise `properties` were the cluster's defaults.
+  bool strong = false;
   std::uint64_t generation = 0;
   std::string properties{};  ///< A JSON object.
 };
@@ -56,7 +57,8 @@ struct Summary {
 
 struct Manifest {
   Summary summary{};
-  std::string access{};  ///< Users and roles, as JSON.
+  std::uint64_t era = 0;  ///< The highest that the cluster had issued when the backup ended.
+  std::string access{};   ///< Users and roles, as JSON.
   std::vector<BucketBackup> buckets{};
 };
 

@@ -42,6 +42,7 @@ std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
     return std::ranges::count(bucket.segments, range, &Segment::range) > 0;
   };
   if (is_finished(TokenRange())) return {};
+  if (bucket.info.strong) return {TokenRange()};
   std::vector<TokenRange> ranges;
   for (std::uint64_t i = 0; i < segments_per_bucket; ++i)
     if (const TokenRange range{i * width, i * width + width - 1}; !is_finished(range))
@@ -131,7 +132,7 @@ class BackupRun {
     return std::vector<std::string>(names.begin(), names.end());
   }
 
-  /// Reads every bucket, and again those that were truncated meanwhile.
+  /// Reads every bucket, and again those that were truncated or lost their cut meanwhile.
   Status read_buckets() {
     Result<std::vector<std::string>> listed = list_buckets();
     if (!listed) return listed.error();
@@ -142,7 +143,7 @@ class BackupRun {
     for (int attempt = 1; !names.empty(); ++attempt) {
       if (attempt > bucket_attempts_max)
         return about_bucket(names.front(),
-                            {ErrorCode::busy, "it was dropped or truncated in every attempt"});
+                            {ErrorCode::busy, "it changed or lost its cut in every attempt"});
       tasks_.clear();
       Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
         return note_outcome(names[i], plan_bucket(names[i]));
@@ -176,8 +177,8 @@ class BackupRun {
     BucketBackup bucket{state->info};
     if (Status kept = keep_finished(bucket); !kept) return kept;
     update([&] { buckets_[name] = bucket; });
-    std::uint64_t estimate = 0;
-    if (!ranges_left(bucket).empty()) {
+    std::uint64_t estimate = state->size_estimate;
+    if (!bucket.info.strong && !ranges_left(bucket).empty()) {
       const Result<RecordPage> sample = read_sample(bucket.info);
       if (!sample) return sample.error();
       if (sample->cursor.empty()) return store_small_bucket(bucket.info, sample->records);
@@ -342,8 +343,12 @@ class BackupRun {
     const Result<std::string> access =
         with_retries(environment_, [&] { return cluster_.export_access(); });
     if (!access) return access.error();
+    // The era is read last, so that no cut has a higher one.
+    const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
+    if (!info) return info.error();
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
+    manifest.era = info->era;
     Status status = repository_.lock().confirm();
     if (!status) return status;
     const std::string name = manifest_name(summary_.id);

@@ -159,7 +159,8 @@ class RestoreRun {
     const Result<std::vector<BucketState>> states = targets(true);
     if (!states) return states.error();
     Status status = check_replacement(*states);
-    // This can be refused, so it comes before anything is deleted.
+    // These two can be refused, so they come before anything is deleted.
+    if (status) status = raise_era();
     if (status && options_.access)
       status = retried([&] { return cluster_.import_access(manifest_.access); });
     if (!status) return status;
@@ -172,6 +173,14 @@ class RestoreRun {
     return {};
   }
 
+  Status raise_era() {
+    const std::uint64_t era = era_to_exceed(manifest_, options_.buckets.empty(), info_);
+    Status raised = era == 0 ? Status() : retried([&] { return cluster_.raise_era(era); });
+    if (raised || raised.error().code == ErrorCode::closed) return raised;
+    return Error{raised.error().code,
+                 "cannot raise the era of strong buckets: " + raised.error().message};
+  }
+
   Status prepare(const BucketInfo& bucket, const BucketState& target) {
     const Result<FittedProperties> properties = fit_properties(bucket, info_.nodes);
     if (!properties) return properties.error();
@@ -179,12 +188,12 @@ class RestoreRun {
       environment_.notify(
           fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
                       bucket.name, info_.nodes));
-    const Preparation steps = prepare_bucket(bucket, properties->final, target);
+    const Preparation steps = prepare_bucket(bucket, properties->loading, target);
     Status status;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && steps.configure)
-      status = retried([&] { return cluster_.configure(bucket.name, properties->final); });
+      status = retried([&] { return cluster_.configure(bucket.name, properties->loading); });
     return status;
   }
 
@@ -256,8 +265,15 @@ class RestoreRun {
   }
 
   Status finish() {
-    for (const BucketBackup& bucket : manifest_.buckets)
+    for (const BucketBackup& bucket : manifest_.buckets) {
       report_.buckets.push_back(bucket.info.name);
+      const Result<FittedProperties> properties = fit_properties(bucket.info, info_.nodes);
+      if (!properties) return properties.error();
+      if (properties->final == properties->loading || !report_.problems.empty()) continue;
+      const Status set =
+          retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
+      if (!set) return cannot_restore(bucket.info.name, set.error());
+    }
     if (report_.resumed && options_.access)
       if (Status set = retried([&] { return cluster_.import_access(manifest_.access); }); !set)
         return set;

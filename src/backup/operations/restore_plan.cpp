@@ -29,6 +29,7 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
 }
 
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
+  constexpr std::uint64_t strong_value_max = std::uint64_t{1} << 20;
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
     return Error{ErrorCode::corruption,
@@ -41,17 +42,33 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
     fitted.lowered = true;
   }
   fitted.final = properties.dump();
+  // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
+  const auto limit = properties.find("value_max");
+  if (bucket.strong && limit != properties.end() && *limit < strong_value_max)
+    *limit = strong_value_max;
+  fitted.loading = properties.dump();
   return fitted;
 }
 
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target) {
-  const bool same = properties == target.info.properties;
+  const bool strong = source.strong || target.info.strong;
+  const bool same = !strong && properties == target.info.properties;
   Preparation steps;
   steps.truncate = same && !target.empty;
-  steps.drop = !same && !target.empty;
+  steps.drop = !same && (!target.empty || (strong && target.info.configured));
   steps.configure = !same || (source.configured && !target.info.configured);
   return steps;
+}
+
+std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterInfo& target) {
+  // The backup's cluster may have begun further eras after the backup. Eras have 20 bits.
+  constexpr std::uint64_t margin = 1024, highest_with_margin = (std::uint64_t{1} << 20) - margin;
+  const bool has_strong = std::ranges::any_of(
+      manifest.buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });
+  const bool knows_eras = target.id == manifest.summary.cluster && target.era >= manifest.era;
+  if (manifest.era == 0 || knows_eras || (!has_strong && !whole)) return 0;
+  return std::max(manifest.era, std::min(manifest.era + margin, highest_with_margin));
 }
 
 Result<std::vector<std::string_view>> split_batches(std::string_view records) {

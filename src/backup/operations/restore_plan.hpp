@@ -17,8 +17,9 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
                                                  const std::string& rename);
 
 struct FittedProperties {
-  std::string final{};   ///< With quorums that a cluster of this size can meet.
-  bool lowered = false;  ///< A quorum was lowered.
+  std::string final{};    ///< With quorums that a cluster of this size can meet.
+  std::string loading{};  ///< The same, but accepting every value that the bucket may hold.
+  bool lowered = false;   ///< A quorum was lowered.
 };
 /// Error corruption if the properties are not a JSON object.
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
@@ -31,8 +32,14 @@ struct Preparation {
 
   bool operator==(const Preparation&) const = default;
 };
+/// A strong bucket is always created anew, which gives it a new era.
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target);
+
+/// The era that the target's new strong buckets must exceed, so that their ETags and fencing tokens
+/// are above those of the backup's cluster. 0 if they already would. `manifest` has the selected
+/// buckets; `whole` means that no selection was made.
+std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterInfo& target);
 
 /// Splits a chunk into the bodies of restore requests. Error corruption.
 Result<std::vector<std::string_view>> split_batches(std::string_view records);

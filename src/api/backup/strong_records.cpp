@@ -1,0 +1,112 @@
+// Reads cuts of strong buckets as records, and restores records with transactions.
+#include "api/backup/record_transfer.hpp"
+#include "api/strong/strong_call.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <map>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// A bucket that is being dropped gets another generation soon, which a retry will report.
+Problem transfer_problem(strong::Failure failure) {
+  if (failure.code == strong::FailureCode::not_strong)
+    failure = {strong::FailureCode::no_leader, "the bucket is being dropped; try again"};
+  return problem_of(failure);
+}
+
+/// Packs the keys into transactions that each stay on one shard, and so need one log entry.
+std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
+                                                const RestoreBatch& batch) {
+  struct Open {
+    strong::Txn txn{};
+    std::size_t size = 0;
+  };
+  const cluster::BucketProperties& bucket = view.bucket(batch.bucket);
+  std::vector<strong::Txn> transactions;
+  std::map<unsigned, Open> shards;
+  for (const BackupRecord& record : batch.records) {
+    const RecordValue& value = record.values.front();
+    const ring::Token token = ring::token_of(view.hash_seed(), batch.bucket,
+                                             ring::placement_part(record.key, bucket.placement));
+    Open& open = shards[cluster::shard_of(token, bucket.shards)];
+    const std::size_t size =
+        record.key.size() + value.bytes.size() + value.meta.size() + value.content_type.size();
+    if (open.txn.then.size() == strong::txn_items_max ||
+        (open.size > 0 && open.size + size > strong::txn_write_size_max / 2))
+      transactions.push_back(std::exchange(open, {}).txn);
+    open.size += size;
+    open.txn.then.push_back({strong::Operation::Kind::put, std::string(record.key),
+                             batch.bytes_of(value), std::string(value.content_type),
+                             std::string(value.meta), batch.ttl_of(value)});
+  }
+  for (auto& [shard, open] : shards) transactions.push_back(std::move(open.txn));
+  return transactions;
+}
+
+Task<void> execute_restoring(strong::Service& service, strong::Target target, strong::Txn txn,
+                             std::optional<Problem>& problem) {
+  const auto result = co_await service.execute(std::move(target), std::move(txn));
+  if (!result) problem = transfer_problem(result.error());
+}
+
+}  // namespace
+
+Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch) {
+  const Services& with = call.services;
+  for (const BackupRecord& record : batch.records)
+    if (record.values.size() > 1)
+      co_return Problem(400, "bad_body", "a key of a strong bucket cannot have siblings");
+  std::optional<Problem> problem;
+  std::vector<strong::Txn> transactions = restoring_transactions(*with.metadata.view(), batch);
+  std::vector<Task<void>> operations;
+  operations.reserve(transactions.size());
+  for (strong::Txn& txn : transactions)
+    operations.push_back(
+        execute_restoring(*with.strong, {batch.bucket, batch.deadline}, std::move(txn), problem));
+  const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
+  if (!ran) co_return problem_of(ran.error());
+  co_return problem;
+}
+
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request) {
+  if (request.first != 0 || request.last != kv::RangeRead().last)
+    co_return bad_parameter("a strong bucket is read as one cut, without first and last");
+  strong::List list;
+  list.limit = request.limit;
+  list.values = list.snapshot = true;
+  list.cursor = std::move(request.cursor);
+  strong::Target target{std::move(request.bucket), request.deadline};
+  strong::Outcome<strong::Listing> listing =
+      co_await with.strong->list(std::move(target), std::move(list));
+  if (!listing) co_return transfer_problem(listing.error());
+  RecordPage page;
+  if (listing->more) page.cursor = std::move(listing->cursor);
+  for (strong::Listed& item : listing->items) {
+    if (item.value.lease != 0) continue;
+    const kv::FoundValue value = found_value(std::move(item.value), with.clock.wall());
+    append_record(page.records,
+                  {item.key, {{value.content_type, value.meta, value.expires, value.value}}});
+  }
+  co_return page;
+}
+
+Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, Instant deadline) {
+  const strong::Target target{std::move(bucket), deadline};
+  strong::List list;
+  list.limit = 1;
+  for (bool more = true; more;) {
+    const strong::Outcome<strong::Listing> listing = co_await with.strong->list(target, list);
+    if (!listing) co_return transfer_problem(listing.error());
+    if (!listing->items.empty()) co_return false;
+    more = listing->more;
+    list.cursor = listing->cursor;
+  }
+  const strong::Outcome<strong::HeldLocks> held =
+      co_await with.strong->list_locks(target, std::string(), 1);
+  if (!held) co_return transfer_problem(held.error());
+  co_return held->locks.empty();
+}
+
+}  // namespace ouro::api

@@ -1,4 +1,5 @@
-// Writes the engine's corpus for libFuzzer: engine_seeds DIRECTORY makes DIRECTORY/TARGET/seedN.
+// Writes the initial corpus for libFuzzer: engine_seeds DIRECTORY makes DIRECTORY/TARGET/seedN.
+#include "tests/fuzz/backup_corpus.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 
 #include <cstdio>
@@ -10,7 +11,9 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: engine_seeds DIRECTORY\n");
     return 2;
   }
-  for (const auto& [target, inputs] : ouro::engine::fuzz::engine_corpus()) {
+  auto corpus = ouro::engine::fuzz::engine_corpus();
+  corpus["backup"] = ouro::backup::backup_corpus();
+  for (const auto& [target, inputs] : corpus) {
     const std::filesystem::path directory = std::filesystem::path(argv[1]) / target;
     std::filesystem::create_directories(directory);
     int count = 0;

@@ -13,10 +13,11 @@ fuzz_targets = {
   'strong_messages': [strong],
   'tls': [net],
   'strong_request': [api],
+  'backup': [backup],
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [api, engine, sim, net, import_formats, cluster, strong]
+fuzz_uses = [api, engine, sim, net, import_formats, cluster, strong, backup]
 foreach name, uses : fuzz_targets
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
     dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))
@@ -30,5 +31,5 @@ if get_option('fuzz')
     executable(name + '_fuzz', name + '_fuzz.cpp', include_directories: here, dependencies: uses,
       cpp_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
   endforeach
-  executable('engine_seeds', 'engine_corpus.cpp', 'engine_seeds.cpp', include_directories: here, dependencies: [engine, sim])
+  executable('engine_seeds', 'engine_corpus.cpp', 'engine_seeds.cpp', include_directories: here, dependencies: [engine, sim, backup])
 endif

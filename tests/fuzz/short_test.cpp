@@ -9,6 +9,7 @@
 #include "cluster/swim/coding.hpp"
 #include "net/tls/certificate_authority.hpp"
 #include "strong/model/encoding.hpp"
+#include "tests/fuzz/backup_corpus.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -20,6 +21,7 @@
 // Each is the LLVMFuzzerTestOneInput of its file, renamed by the build.
 extern "C" {
 int fuzz_access(const std::uint8_t* data, std::size_t size);
+int fuzz_backup(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_block(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_encryption(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
@@ -92,6 +94,10 @@ TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);
+}
+
+TEST_CASE("damaged objects of backups and responses of S3 are rejected or read") {
+  play(fuzz_backup, backup::backup_corpus(), 8'000);
 }
 
 TEST_CASE("damaged import files are rejected or read, however they are cut into pieces") {

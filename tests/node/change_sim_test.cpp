@@ -6,6 +6,7 @@
 // OURO_SIM_SEED=N runs that seed alone; OURO_CHANGE_COUNT=M runs M seeds from there (default 150).
 #include "cluster/state/state_check.hpp"
 #include "sim/run.hpp"
+#include "tests/node/backup_workload.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
@@ -60,8 +61,10 @@ Run simulate(std::uint64_t seed) {
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   person.start(20s, nemesis);
+  BackupWorkload backups(cluster, shape.next(), seed % 2 == 0 ? 22s : 0s);
   workload.run(3, 22s);
   nemesis.heal();
+  run.wrong = backups.finish();
   const auto ended = [&] {
     for (const NodeId at : cluster.serving())
       if (cluster.state(at)->change) return false;

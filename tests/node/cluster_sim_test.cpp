@@ -3,6 +3,7 @@
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 1000 from
 // 1).
+#include "tests/node/backup_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
@@ -24,6 +25,7 @@ struct Run {
   std::uint64_t trace = 0;
   std::size_t operations = 0;
   std::size_t acknowledged = 0;
+  std::size_t backed_up = 0;
   std::uint64_t events = 0;
   std::vector<std::string> wrong;
   std::vector<std::string> troubles;
@@ -45,11 +47,14 @@ Run simulate(std::uint64_t seed) {
   workload.add_timed_operations();
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
+  BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
   workload.run(3, 15s);
   nemesis.heal();
   cluster.scheduler().run_for(5s);
   Run run;
-  run.wrong = workload.verify();
+  run.wrong = backups.finish();
+  run.backed_up = backups.checked();
+  if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   run.trace = cluster.scheduler().trace();
   run.events = cluster.scheduler().events();
@@ -63,12 +68,13 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
   const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
   const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 1000);
-  std::size_t operations = 0, acknowledged = 0, failed = 0;
+  std::size_t operations = 0, acknowledged = 0, backed_up = 0, failed = 0;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
     const Run run = simulate(seed);
     operations += run.operations;
     acknowledged += run.acknowledged;
+    backed_up += run.backed_up;
     for (const std::string& wrong : run.wrong) {
       INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
       CHECK(run.wrong.empty());
@@ -79,6 +85,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   }
   // The test would prove nothing if the cluster refused everything.
   CHECK(acknowledged * 2 > operations);
+  if (count >= 40) CHECK(backed_up > count);
 }
 
 // If nothing were lost here, the test above and those of tests/scenarios would be blind.

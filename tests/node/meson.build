@@ -4,6 +4,7 @@ sim_cluster = declare_dependency(
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
     'sim_encryption.cpp',
+    'backup_workload.cpp',
     dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
   dependencies: [node, sim])
 

@@ -1,6 +1,7 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
 #include "kv/model/context.hpp"
+#include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -37,8 +38,9 @@ bool is_partly_restored(const std::vector<kv::FoundValue>& stored, const BackupR
 std::optional<Problem> problem_with_siblings(const cluster::View& view, const RestoreBatch& batch) {
   if (view.feature_level() >= 2) return std::nullopt;
   for (const BackupRecord& record : batch.records) {
-    std::size_t size = 0;
-    for (const RecordValue& value : record.values) size += value.bytes.size();
+    std::size_t size = record.values.size() * kv::size_of(kv::Sibling());
+    for (const RecordValue& value : record.values)
+      size += value.bytes.size() + value.content_type.size() + value.meta.size();
     if (record.values.size() > view.bucket(batch.bucket).siblings_max ||
         size > kv::siblings_size_max)
       return Problem(422, "refused",

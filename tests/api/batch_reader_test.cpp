@@ -38,14 +38,14 @@ const std::vector<std::string> documents{
     R"({"op":"put"}})",
     ""};
 
-TEST_CASE("a null value is not taken for an empty one") {
-  const auto rejected = [](const std::string& fields) {
-    return read(R"({"bucket":"b","key":"k",)" + fields + "}").find("is null") != std::string::npos;
+// Go's encoding/json, for one, writes an empty byte slice as null.
+TEST_CASE("a null value is an absent one, as in release 0.1.0") {
+  const auto put = [](const std::string& fields) {
+    return read(R"({"op":"put","bucket":"b","key":"k")" + fields + "}");
   };
-  CHECK(rejected(R"("value":null,"op":"put")"));
-  CHECK_FALSE(rejected(R"("op":"put","value":null,"value_base64":"AA==")"));
-  CHECK_FALSE(rejected(R"("op":"put")"));
-  CHECK_FALSE(rejected(R"("op":"get","value":null)"));
+  CHECK(put(R"(,"value":null)") == put(R"(,"value":"")"));
+  CHECK(put(R"(,"value_base64":null)") == put(""));
+  CHECK(put(R"(,"value":null,"value_base64":"AA==")") == put(R"(,"value_base64":"AA==")"));
 }
 
 TEST_CASE("a plain batch is read as the parser reads it") {

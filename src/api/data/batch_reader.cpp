@@ -45,11 +45,11 @@ class ItemReader {
     } else if (name == "key") {
       item_.name.key = std::move(text);
     } else if (name == "value") {
-      read_value(SharedBytes(std::move(text)));
+      item_.value = SharedBytes(std::move(text));
     } else if (name == "key_base64") {
       item_.name.key = decoded(name, text);
     } else if (name == "value_base64") {
-      read_value(SharedBytes(decoded(name, text)));
+      item_.value = SharedBytes(decoded(name, text));
     } else if (name == "content_type_base64") {
       item_.fields.emplace_back("Content-Type", decoded(name, text));
     } else if (name == "meta_base64") {
@@ -63,19 +63,11 @@ class ItemReader {
   void read_meta(const std::string& name, std::string text) {
     item_.fields.emplace_back("Ouro-Meta-" + name, std::move(text));
   }
-  void read_value(SharedBytes value) {
-    item_.value = std::move(value);
-    has_value_ = true;
-  }
-  void read_null(std::string_view name) {
-    null_value_ = null_value_ || name == "value" || name == "value_base64";
-  }
+  void read_value(SharedBytes value) { item_.value = std::move(value); }
 
   BatchItem take() {
     if (!named_) fail("an operation is an object with \"op\", \"bucket\" and \"key\"");
-    if (item_.method == HttpMethod::put && null_value_ && !has_value_)
-      fail(R"(the value is null: send "" for an empty value, or delete the key)");
-    named_ = has_value_ = null_value_ = false;
+    named_ = false;
     return std::exchange(item_, {});
   }
 
@@ -109,7 +101,6 @@ class ItemReader {
 
   BatchItem item_;
   bool named_ = false;  // has it an "op"?
-  bool has_value_ = false, null_value_ = false;
 };
 
 /// Reads {"ops":[{"name":"text"|number, ...}, ...]}, and nothing else.
@@ -225,10 +216,7 @@ class BatchReader final : public nlohmann::json_sax<Json> {
   bool too_many() const { return items_.size() > kv::batch_operations_max; }
   std::vector<BatchItem> take() { return std::move(items_); }
 
-  bool null() override {
-    if (at_ == At::item) reader_.read_null(name_);
-    return at_ == At::item || at_ == At::meta || other();
-  }
+  bool null() override { return at_ == At::item || at_ == At::meta || other(); }
   bool boolean(bool) override { return other(); }
   bool number_integer(number_integer_t) override { return other(); }
   bool number_float(number_float_t, const string_t&) override { return other(); }

@@ -2,6 +2,7 @@
 #include "cli/commands/scans.hpp"
 
 #include "cli/exit_code.hpp"
+#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
@@ -29,11 +30,12 @@ std::string first_target(const ScanArguments& scan, bool values) {
 }
 
 std::string line_of(const Json& item, const ScanArguments& scan) {
-  if (scan.reach.json) return escaped(item.dump());
-  std::string line = escaped(listed_key(item));
+  if (scan.reach.json) return for_standard_output(item.dump());
+  std::string line = for_standard_output(listed_key(item));
   if (scan.values)
-    line += "\t" + (item.contains("value") ? escaped(item.at("value").get<std::string>())
-                                           : "base64:" + item.value("value_base64", ""));
+    line +=
+        "\t" + (item.contains("value") ? for_standard_output(item.at("value").get<std::string>())
+                                       : "base64:" + item.value("value_base64", ""));
   return line;
 }
 
@@ -55,6 +57,12 @@ int scan(const ScanArguments& arguments) {
 std::string listed_key(const Json& item) {
   return item.contains("key") ? item.at("key").get<std::string>()
                               : "base64:" + item.value("key_base64", "");
+}
+
+std::string for_standard_output(std::string text) {
+  static const bool terminal = is_terminal(fileno(stdout));
+  if (terminal) return escaped(text);
+  return text;
 }
 
 int for_each_key(const ScanArguments& scan, bool values,

@@ -23,6 +23,10 @@ void add_range(CLI::App& command, ScanArguments& arguments);
 /// The key of a listed item or an event; "base64:..." if it is not UTF-8.
 std::string listed_key(const Json& item);
 
+/// Stored text for standard output: escaped on a terminal, and unchanged for a program that reads
+/// it.
+std::string for_standard_output(std::string text);
+
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
 /// have them. Says what went wrong, and returns the exit code.
 int for_each_key(const ScanArguments& scan, bool values,

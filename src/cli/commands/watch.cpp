@@ -4,7 +4,6 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
-#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -37,10 +36,10 @@ std::string target_of(const WatchArguments& arguments, const std::string& cursor
 
 void print(const Json& event, const WatchArguments& arguments) {
   if (arguments.reach.json) {
-    fmt::print("{}\n", escaped(event.dump()));
+    fmt::print("{}\n", for_standard_output(event.dump()));
     return;
   }
-  fmt::print("{:<7} {}\n", event.value("event", "put"), escaped(listed_key(event)));
+  fmt::print("{:<7} {}\n", event.value("event", "put"), for_standard_output(listed_key(event)));
 }
 
 int watch(const WatchArguments& arguments) {

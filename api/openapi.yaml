@@ -51,7 +51,7 @@ x-shared:
 
 paths:
   /v1/kv/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: get_value
       tags: [values]
@@ -627,7 +627,7 @@ paths:
         "200": { description: The ring., content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/locate/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: get_place
       tags: [ring]
@@ -728,7 +728,7 @@ paths:
   /v1/anti-entropy/run:
     post: { operationId: run_anti_entropy, tags: [repair], summary: "Run anti-entropy now, for one arc or all", requestBody: *arc, responses: *open }
   /v1/debug/key/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: debug_key
       tags: [repair]
@@ -1048,7 +1048,8 @@ components:
     certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
+    key: { name: key, in: path, required: true, schema: { type: string }, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. It is empty if, and only if, the query has the parameter key." }
+    query_key: { name: key, in: query, schema: { type: string, minLength: 1 }, description: "The key, for clients that resolve . and .. in a path, such as browsers. The path must then end with the slash after the bucket." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
     r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
     w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }

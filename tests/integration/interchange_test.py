@@ -4,6 +4,7 @@
 OURO_SEED and OURO_COUNT choose the seeds of the property test.
 """
 import base64
+import contextlib
 import csv
 import datetime
 import gzip
@@ -12,9 +13,12 @@ import io
 import json
 import os
 import pathlib
+import pty
 import random
 import re
 import stat
+import subprocess
+import tty
 import urllib.parse
 
 import cluster
@@ -46,6 +50,19 @@ def is_text(data):
 def expiry_of(value):
     text = value.get("expires")
     return text and datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
+
+
+def on_terminal(*arguments):
+    """What `ouro ARGUMENTS` writes to its standard output if that is a terminal."""
+    ours, theirs = pty.openpty()
+    tty.setraw(theirs)
+    output = b""
+    with subprocess.Popen([cluster.OURO, *arguments], stdout=theirs), open(ours, "rb", buffering=0) as terminal:
+        os.close(theirs)
+        with contextlib.suppress(OSError):  # Linux reports the end of the output as EIO
+            while part := terminal.read(65536):
+                output += part
+    return output
 
 
 class Tools(cluster.ClusterTest):
@@ -135,7 +152,12 @@ class Tools(cluster.ClusterTest):
             self.assertEqual({bytes_of(item, "key"): bytes_of(item, "value") for item in items}, expected, name)
 
     def check_listings(self, bucket, pairs):
-        listing = self.ouro("scan", bucket, "--values").stdout.decode()
+        def shown(data):
+            return data if is_text(data) else b"base64:" + base64.b64encode(data)
+
+        self.assertEqual(self.ouro("scan", bucket, "--values").stdout,
+                         b"".join(shown(key) + b"\t" + shown(pairs[key]) + b"\n" for key in sorted(pairs)))
+        listing = on_terminal("scan", bucket, "--values", "--node", f"127.0.0.1:{self.node.port}").decode()
         self.assertEqual((listing.count("\n"), listing.count("\t")), (len(pairs), len(pairs)))
         self.assertNotRegex(listing + self.ouro("debug", "hot").stdout.decode(), TERMINAL_CONTROL)
         items = map(json.loads, self.ouro("scan", bucket, "--values", "--json").stdout.splitlines())
@@ -174,6 +196,29 @@ class Tools(cluster.ClusterTest):
             self.assertEqual(self.node.put(key, value, bucket="large").status, 201)
         self.ouro("import", "-", "--bucket", "large-copy", stdin=self.ouro("export", "large").stdout)
         self.assertEqual([key for key in values if self.node.get(key, "large-copy").body != values[key]], [])
+
+    def test_keys_beyond_the_sibling_limits_of_writes_survive_a_round_trip(self):
+        """Replicas that merge can give a key more siblings than a client may write."""
+        def line(key, values):
+            newest, *older = ({"value": value, "content_type": "text/plain", "ttl": 0} for value in values)
+            return {"bucket": "merged", "key": key, **newest, "siblings": older}
+
+        lines = [line("large", [letter * (7 << 20) for letter in "abcde"]), line("many", map(str, range(150))),
+                 line("three", "xyz")]
+        lines[1]["siblings"][5].update(meta={"by": "Ana"}, expires="2090-01-02T03:04:05.678Z")
+        del lines[1]["siblings"][5]["ttl"]
+        text = "".join(json.dumps(each) + "\n" for each in lines).encode()
+        self.configure("merged", siblings_max=2, ttl=3600)
+        self.node.put("many", b"replaced", bucket="merged")
+        for flags in ["--dry-run"], []:
+            self.assertIn(b" 3 keys", self.ouro("import", "-", *flags, stdin=text).stderr)
+        self.ouro("backup", "create", self.folder / "backups")
+        self.ouro("backup", "restore", self.folder / "backups", "--bucket", "merged", "--as", "restored")
+        for bucket in "merged", "restored":
+            exported = [{**json.loads(each), "bucket": "merged"}
+                        for each in self.ouro("export", bucket).stdout.splitlines()]
+            self.assertTrue(sorted(exported, key=lambda each: each["key"]) == lines, bucket)
+            self.node.ask("DELETE", f"/v1/buckets/{bucket}")
 
     def test_what_only_headers_can_store_survives_a_round_trip(self):
         self.configure("latin", ttl=100 * 365 * 86_400 - 3600)

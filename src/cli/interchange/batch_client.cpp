@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <numeric>
 #include <utility>
@@ -68,6 +69,27 @@ std::optional<Json> BatchClient::run_one(std::string operation, bool writes) {
   std::optional<std::vector<Json>> results = run(operations, writes);
   if (!results) return std::nullopt;
   return std::optional<Json>(std::in_place, std::move(results->front()));
+}
+
+std::optional<client::Answer> BatchClient::restore(const std::string& bucket,
+                                                   const std::string& records) {
+  constexpr unsigned route_timeout_ms = 70'000;  // longer than the route's own deadline
+  Reach reach = reach_;
+  reach.timeout_ms = std::max(reach.timeout_ms, route_timeout_ms);
+  const Request request{"POST",
+                        "/v1/backup/records/" + percent_encode(bucket, false) + "?repeated=1",
+                        records,
+                        {{"Content-Type", "application/octet-stream"}}};
+  Result<client::Answer> answer = ask(client_, reach, request);
+  for (int attempt = 1;
+       attempt < batch_attempts_max && answer && (answer->retryable || answer->indeterminate);
+       ++attempt) {
+    pause_for(batch_backoff * attempt);
+    answer = ask(client_, reach, request);
+  }
+  if (answer) return *std::move(answer);
+  exit_code_ = tell_failure(answer, true);
+  return std::nullopt;
 }
 
 client::Answer answer_of_result(const Json& result) {

@@ -6,6 +6,7 @@
 #include "base/base64.hpp"
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
+#include "runtime/backup_records.hpp"
 
 #include <fmt/format.h>
 
@@ -54,6 +55,14 @@ void put_meta_field(std::string& out, std::string_view meta) {
   out.append(object).append(1, '}');
 }
 
+/// The size of the key's values as a replica counts it.
+std::uint64_t stored_size(const ImportRecord& record) {
+  std::uint64_t size = record.values.size() * kv::size_of(kv::Sibling());
+  for (const StoredValue& value : record.values)
+    size += value.bytes.size() + value.content_type.size() + value.meta.size();
+  return size;
+}
+
 }  // namespace
 
 bool has_expired(const StoredValue& value, std::int64_t now_ms) {
@@ -100,9 +109,7 @@ std::optional<std::string> limit_violation(const ImportRecord& record, const Buc
   };
   if (record.key.empty()) return R"(field "key" is empty)";
   bound("key", record.key.size(), kv::key_size_max, "bytes");
-  std::uint64_t total = 0;
   for (const StoredValue& value : record.values) {
-    total += value.bytes.size();
     bound("value", value.bytes.size(),
           std::min<std::uint64_t>(limits.value_max, kv::value_size_max), "bytes");
     bound("content_type", value.content_type.size(), kv::content_type_size_max, "bytes");
@@ -110,10 +117,32 @@ std::optional<std::string> limit_violation(const ImportRecord& record, const Buc
     bound(value.expires_ms ? "expires" : "ttl", ttl_to_write(value, now_ms).value_or(0),
           import_ttl_max, "seconds to live");
   }
-  bound("siblings", record.values.size(),
-        std::min<std::uint64_t>(limits.siblings_max, kv::siblings_max), "values");
-  bound("siblings", total, kv::siblings_size_max, "bytes");
+  bound("siblings", record.values.size(), kv::sibling_count_max, "values");
+  bound("siblings", stored_size(record), kv::record_size_max, "bytes");
   return violation;
+}
+
+bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits) {
+  constexpr std::uint64_t receipts_size = 8 * 1024;  // an idempotent write may add to each value
+  return record.values.size() > std::min<std::uint64_t>(limits.siblings_max, kv::siblings_max) ||
+         stored_size(record) + record.values.size() * receipts_size > kv::siblings_size_max;
+}
+
+std::string restore_body(const ImportRecord& record, const BucketLimits& limits,
+                         std::int64_t now_ms) {
+  BackupRecord restored{record.key, {}};
+  restored.values.reserve(record.values.size());
+  for (const StoredValue& value : record.values) {
+    const auto ttl = static_cast<std::int64_t>(value.ttl_seconds.value_or(limits.ttl_seconds));
+    const std::int64_t expires_ms = value.expires_ms.value_or(ttl == 0 ? 0 : now_ms + ttl * 1000);
+    std::string_view type = value.content_type;
+    if (type.empty()) type = "application/octet-stream";
+    restored.values.push_back(
+        {type, value.meta, static_cast<std::uint64_t>(expires_ms) * 1000, value.bytes});
+  }
+  std::string body;
+  append_record(body, restored);
+  return body;
 }
 
 }  // namespace ouro::cli

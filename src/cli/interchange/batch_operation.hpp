@@ -31,6 +31,7 @@ std::optional<std::uint64_t> ttl_to_write(const StoredValue& value, std::int64_t
 struct BucketLimits {
   std::uint64_t value_max = UINT64_MAX;
   std::uint64_t siblings_max = UINT64_MAX;
+  std::uint64_t ttl_seconds = 0;
   bool keeps_siblings = true;
   bool require_context = false;
 };
@@ -40,5 +41,13 @@ bool is_bucket_name(std::string_view name);
 /// Why a node would reject the record, if it would. The bucket name must be valid.
 std::optional<std::string> limit_violation(const ImportRecord& record, const BucketLimits& limits,
                                            std::int64_t now_ms);
+
+/// Whether the record has more siblings, or larger ones, than client writes can give a key. Merges
+/// of replicas produce such keys, and only a restore can write them.
+bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits);
+
+/// The record as the body of POST /v1/backup/records. It must have no limit_violation().
+std::string restore_body(const ImportRecord& record, const BucketLimits& limits,
+                         std::int64_t now_ms);
 
 }  // namespace ouro::cli

@@ -22,19 +22,6 @@ void copy_value_fields(const Document& from, Document& to) {
   if (!from.contains("expires")) to["ttl"] = 0;
 }
 
-/// Text of mostly control characters goes as base64, which keeps a line below import_record_max.
-Document older_sibling(const Document& value) {
-  Document sibling = Document::object();
-  copy_value_fields(value, sibling);
-  if (!sibling.contains("value")) return sibling;
-  const auto& text = value.at("value").get_ref<const std::string&>();
-  if (text.size() < 1024 || sibling.at("value").dump().size() <= text.size() / 3 * 4)
-    return sibling;
-  sibling.erase("value");
-  sibling["value_base64"] = encode_base64(text, Base64::standard);
-  return sibling;
-}
-
 Result<std::string> exact_bytes(const Document& value, const std::string& name) {
   const auto encoded = value.find(name + "_base64");
   if (encoded == value.end()) return value.value(name, "");
@@ -48,6 +35,32 @@ Result<std::string> exact_meta(const Document& value) {
   for (auto item = items.begin(); item != items.end(); ++item)
     api::add_meta(meta, item.key(), item->get_ref<const std::string&>());
   return meta;
+}
+
+/// Whether escapes make the field much longer than base64 would.
+bool is_mostly_escapes(const Document& field, std::size_t size) {
+  return size >= 1024 && field.dump().size() > size / 3 * 4;
+}
+
+/// Text of mostly control characters goes as base64, which keeps a line below import_record_max.
+Document older_sibling(const Document& value) {
+  Document sibling = Document::object();
+  copy_value_fields(value, sibling);
+  if (sibling.contains("value")) {
+    const auto& text = value.at("value").get_ref<const std::string&>();
+    if (is_mostly_escapes(value.at("value"), text.size())) {
+      sibling.erase("value");
+      sibling["value_base64"] = encode_base64(text, Base64::standard);
+    }
+  }
+  if (sibling.contains("meta")) {
+    const Result<std::string> meta = exact_meta(value);
+    if (meta && is_mostly_escapes(value.at("meta"), meta->size())) {
+      sibling.erase("meta");
+      sibling["meta_base64"] = encode_base64(*meta, Base64::standard);
+    }
+  }
+  return sibling;
 }
 
 Result<StoredValue> stored_value(const Document& value) {

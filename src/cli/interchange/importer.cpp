@@ -29,6 +29,7 @@ const BucketLimits& Importer::limits_of(const std::string& bucket) {
   }
   limits.value_max = properties->value("value_max", limits.value_max);
   limits.siblings_max = properties->value("siblings_max", limits.siblings_max);
+  limits.ttl_seconds = properties->value("ttl", limits.ttl_seconds);
   limits.keeps_siblings = properties->value("conflict", "siblings") == "siblings";
   limits.require_context = properties->value("require_context", false);
   return limits;
@@ -124,6 +125,7 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
     }
     context = found->value("context", "");
   }
+  if (exceeds_write_limits(record, limits)) return restore(record, limits);
   for (auto value = record.values.rbegin(); !dry_run_ && value != record.values.rend(); ++value) {
     const std::string once = new_idempotency_key();
     const std::optional<Json> result = batches_.run_one(
@@ -132,6 +134,23 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
     if (!check_result(origin, *result)) return true;
   }
   ++stored_;
+  return true;
+}
+
+// A dry run sends no records, which checks the permission and writes nothing.
+bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
+  const std::optional<client::Answer> answer =
+      batches_.restore(record.bucket, dry_run_ ? "" : restore_body(record, limits, unix_time_ms()));
+  if (!answer) return false;
+  if (answer->ok()) {
+    ++stored_;
+    return true;
+  }
+  denied_ = denied_ || answer->status == 403;
+  reject({record.line, record.key},
+         fmt::format("its {} siblings exceed the limits of client writes, and restoring them "
+                     "failed: {} ({} {})",
+                     record.values.size(), answer->detail, answer->status, answer->code));
   return true;
 }
 

@@ -40,6 +40,7 @@ class Importer {
   const BucketLimits& limits_of(const std::string& bucket);
   bool enqueue(const ImportRecord& record);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
+  bool restore(const ImportRecord& record, const BucketLimits& limits);
   void reject(const Origin& origin, std::string_view reason);
   /// Returns whether the operation succeeded, and rejects the record if not.
   bool check_result(const Origin& origin, const Json& result);

@@ -50,3 +50,16 @@ using Status = Result<void>;
 std::string to_string(const Error& error);
 
 }  // namespace ouro
+
+// From Boost 1.91 on, `*result` is checked, and calls this function of the error type's namespace
+// if there is no value. That is a broken invariant, not an exception.
+#if __has_include(<boost/system/unwrap_and_invoke.hpp>)  // new in 1.91
+#include "base/check.hpp"
+
+namespace ouro {
+template <class Reason>
+[[noreturn]] void throw_exception_from_error(const Reason&, const boost::source_location& where) {
+  check_failed(where.file_name(), static_cast<int>(where.line()));
+}
+}  // namespace ouro
+#endif

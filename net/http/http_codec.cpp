@@ -2,6 +2,7 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -191,6 +192,10 @@ class HeadParser final : public http::basic_parser<true> {
     return body.size();
   }
   void on_finish_impl(error_code&) override {}
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(http::field, boost::beast::string_view, boost::beast::string_view,
+                             error_code&) override {}
+#endif
 
   HttpHead& head_;
   HeadTraits& traits_;

@@ -135,3 +135,11 @@ template <class T>
 using Outcome = boost::system::result<T, Failure>;
 
 }  // namespace ouro::kv
+
+#if __has_include(<boost/system/unwrap_and_invoke.hpp>)  // Boost 1.91
+#include "base/result.hpp"
+
+namespace ouro::kv {
+using ouro::throw_exception_from_error;
+}
+#endif

@@ -228,3 +228,11 @@ struct Change {
 };
 
 }  // namespace ouro::strong
+
+#if __has_include(<boost/system/unwrap_and_invoke.hpp>)  // Boost 1.91
+#include "base/result.hpp"
+
+namespace ouro::strong {
+using ouro::throw_exception_from_error;
+}
+#endif

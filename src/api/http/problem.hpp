@@ -48,3 +48,11 @@ Problem needs_strong_bucket(std::string_view what, std::string_view bucket);
 std::string_view title_of(unsigned status);
 
 }  // namespace ouro::api
+
+#if __has_include(<boost/system/unwrap_and_invoke.hpp>)  // Boost 1.91
+#include "base/result.hpp"
+
+namespace ouro::api {
+using ouro::throw_exception_from_error;
+}
+#endif

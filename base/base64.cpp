@@ -61,14 +61,14 @@ Result<std::string> decode_base64(std::string_view text, Base64 alphabet) {
   unsigned count = 0;
   for (std::size_t i = 0; i < digits.size(); ++i) {
     const signed char value = values[static_cast<unsigned char>(digits[i])];
-    if (value < 0) return malformed("character that is not of its alphabet", i);
+    if (value < 0) return malformed("invalid character", i);
     bits = bits << 6 | static_cast<std::uint32_t>(value);
     count += 6;
     if (count < 8) continue;
     count -= 8;
     bytes.push_back(static_cast<char>(bits >> count));
   }
-  if ((bits & ((1u << count) - 1)) != 0) return malformed("bits after the end", digits.size());
+  if ((bits & ((1u << count) - 1)) != 0) return malformed("nonzero padding bits", digits.size());
   return bytes;
 }
 

@@ -28,23 +28,24 @@ std::optional<std::vector<Member>> sorted(std::vector<Member> members) {
 
 Status validate(const PlanRequest& request, std::uint32_t arcs) {
   if (!std::has_single_bit(arcs) || arcs > arc_count_max)
-    return invalid(std::to_string(arcs) + " arcs: it takes a power of two up to " +
+    return invalid(std::to_string(arcs) + " arcs: the count must be a power of two up to " +
                    std::to_string(arc_count_max));
   if (!request.owners.empty() && request.arc_count != 0 && request.arc_count != arcs)
-    return invalid("the number of arcs is not that of the owners; double it in a step of its own");
-  if (request.members.empty()) return invalid("no members are left to own anything");
+    return invalid(
+        "the arc count differs from that of the current ring; double the arcs in a separate step");
+  if (request.members.empty()) return invalid("no members would remain to own arcs");
   if (request.members.size() > std::min<std::size_t>(arcs, member_max))
     return invalid(std::to_string(request.members.size()) + " members for " + std::to_string(arcs) +
                    " arcs: double the arcs first");
   if (request.n < 1 || request.n > replicas_max)
-    return invalid("n is " + std::to_string(request.n) + ", it takes 1 to " +
+    return invalid("n is " + std::to_string(request.n) + "; it must be 1 to " +
                    std::to_string(replicas_max));
   if (!request.arc_bytes.empty() && request.arc_bytes.size() != arcs)
-    return invalid("sizes are not given for each arc");
+    return invalid("a size is required for each arc");
   for (const Member& member : request.members)
     if (member.weight < 1 || member.weight > weight_max)
       return invalid("the weight of node " + std::to_string(to_integer(member.id)) + " is " +
-                     std::to_string(member.weight) + ", it takes 1 to " +
+                     std::to_string(member.weight) + "; it must be 1 to " +
                      std::to_string(weight_max));
   return {};
 }
@@ -77,13 +78,14 @@ Result<Plan> make_plan(const PlanRequest& request) {
                                            : static_cast<std::uint32_t>(request.owners.size());
   if (Status valid = validate(request, arcs); !valid) return valid.error();
   std::optional<std::vector<Member>> members = sorted(request.members);
-  if (!members) return invalid("a member is named twice");
+  if (!members) return invalid("a member is listed twice");
   std::optional<Ring> before;
   bool changed = true;
   if (!request.owners.empty()) {
     std::optional<std::vector<Member>> today = members_today(request);
     if (!today)
-      return invalid("an owner of today is missing among today's members, or one is twice");
+      return invalid(
+          "a current owner is missing from the current members, or a member is listed twice");
     changed = *today != *members;
     before.emplace(0, request.owners, std::move(*today));
   }

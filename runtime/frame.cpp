@@ -56,7 +56,7 @@ Result<Hello> decode_hello(std::string_view bytes) {
   if (!reader.finished() || found_magic != magic)
     return Error{ErrorCode::corruption, "the other side does not speak Ouro's peer protocol"};
   if (checksum != hash64(bytes.substr(0, hello_size - sizeof checksum)))
-    return Error{ErrorCode::corruption, "a peer's Hello arrived damaged"};
+    return Error{ErrorCode::corruption, "received a corrupt Hello from a peer"};
   if (std::max(hello.version_min, wire_version_min) > std::min(hello.version_max, wire_version_max))
     return Error{ErrorCode::unsupported,
                  "peer speaks wire versions " + std::to_string(hello.version_min) + " to " +
@@ -64,7 +64,8 @@ Result<Hello> decode_hello(std::string_view bytes) {
                      std::to_string(wire_version_min) + " to " + std::to_string(wire_version_max) +
                      ": upgrade the older one"};
   if (lane >= peer_lane_count)
-    return Error{ErrorCode::unsupported, "peer opened unknown lane " + std::to_string(lane)};
+    return Error{ErrorCode::unsupported,
+                 "peer opened unknown traffic class " + std::to_string(lane)};
   hello.lane = static_cast<PeerLane>(lane);
   return hello;
 }
@@ -124,7 +125,7 @@ Result<FrameHeader> decode_frame_header(std::string_view bytes) {
   header.type = static_cast<FrameType>(reader.fixed<std::uint8_t>());
   const auto zero = reader.fixed<std::uint8_t>();
   header.checksum = reader.fixed<std::uint64_t>();
-  if (!reader.finished()) return Error{ErrorCode::corruption, "a frame's header is cut short"};
+  if (!reader.finished()) return Error{ErrorCode::corruption, "a frame's header is truncated"};
   if (zero != 0) return Error{ErrorCode::corruption, "a frame's header has an unknown flag"};
   if (header.meta_size > meta_size_max)
     return Error{ErrorCode::corruption, "a frame claims " + std::to_string(header.meta_size) +
@@ -162,7 +163,7 @@ std::string encode_error(const Error& error) {
 
 Error decode_error(std::string_view meta) {
   ErrorCode code = ErrorCode::connection_lost;
-  if (meta.empty()) return Error{code, "the peer failed to answer and gave no reason"};
+  if (meta.empty()) return Error{code, "the request failed on the peer, which reported no reason"};
   for (const auto& [wire, known] : wire_errors)
     if (wire == static_cast<std::uint8_t>(meta.front())) code = known;
   return Error{code, std::string(meta.substr(1))};

@@ -38,14 +38,15 @@ Hello refusal(const PeerIdentity& own, PeerLane lane) {
 
 Status check_caller(const PeerIdentity& own, const Hello& caller) {
   if (is_stranger(caller)) return {};
-  if (own.cluster == 0) return Error{ErrorCode::denied, "this node belongs to no cluster yet"};
+  if (own.cluster == 0)
+    return Error{ErrorCode::denied, "this node does not belong to a cluster yet"};
   if (caller.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(caller.node) + " belongs to cluster " +
                                         cluster_id_text(caller.cluster) +
                                         ", this node to cluster " + cluster_id_text(own.cluster)};
   if (caller.node == own.node || caller.node == NodeId{0})
-    return Error{ErrorCode::denied, "a peer calls itself node " + number(caller.node) +
-                                        ", which is this node's name or nobody's"};
+    return Error{ErrorCode::denied, "a peer identifies as node " + number(caller.node) +
+                                        ", which is this node's own id or is invalid"};
   return {};
 }
 
@@ -56,16 +57,17 @@ Status check_answer(const PeerIdentity& own, const Hello& answer, NodeId expecte
                                         cluster_id_text(answer.cluster) +
                                         ", this node to cluster " + cluster_id_text(own.cluster)};
   if (answer.node == NodeId{0} && stranger)
-    return Error{ErrorCode::busy, "the node has too many strangers to listen to: try again later"};
+    return Error{ErrorCode::busy,
+                 "the node has too many connections from non-members: try again later"};
   if (answer.node == NodeId{0})
     return Error{ErrorCode::denied,
-                 "the peer does not let this node in: it does not know it as a member"};
+                 "the peer rejected the connection: it does not know this node as a member"};
   if (!stranger && answer.node != expected)
-    return Error{ErrorCode::denied, "node " + number(answer.node) + " answers where node " +
+    return Error{ErrorCode::denied, "node " + number(answer.node) + " responded where node " +
                                         number(expected) +
-                                        " was expected: correct the address of either"};
+                                        " was expected: correct the address of one of them"};
   if (answer.lane != lane)
-    return Error{ErrorCode::corruption, "the peer answered for another lane"};
+    return Error{ErrorCode::corruption, "the peer responded for a different traffic class"};
   return {};
 }
 
@@ -78,9 +80,9 @@ Status Admission::check(const Hello& caller, std::size_t strangers) const {
     return Error{ErrorCode::denied, "node " + number(caller.node) + " is not a member"};
   if (!is_stranger(caller)) return {};
   if (caller.lane != PeerLane::control)
-    return Error{ErrorCode::denied, "a stranger may ask on the control lane only"};
+    return Error{ErrorCode::denied, "a non-member may only send control requests"};
   if (strangers >= stranger_connections_max)
-    return Error{ErrorCode::busy, "too many strangers are connected"};
+    return Error{ErrorCode::busy, "too many non-members are connected"};
   return {};
 }
 

@@ -76,7 +76,7 @@ Result<Target> parse_target(std::string_view target, QueryPlus plus) {
     return Error{ErrorCode::invalid_argument, "the request target must start with a slash"};
   if (target.find('#') != target.npos)
     return Error{ErrorCode::invalid_argument,
-                 "a request target has no fragment: write %23 for a number sign"};
+                 "a request target must not have a fragment: write %23 for a number sign"};
   const std::size_t question = target.find('?');
   Target parts;
   parts.path = target.substr(0, question);
@@ -88,7 +88,7 @@ Result<Target> parse_target(std::string_view target, QueryPlus plus) {
     rest.remove_prefix(std::min(part.size() + 1, rest.size()));
     if (part.empty()) continue;
     if (parts.query.size() == query_parts_max)
-      return Error{ErrorCode::invalid_argument, "the query has more than 100 parts"};
+      return Error{ErrorCode::invalid_argument, "the query has more than 100 parameters"};
     const std::size_t equals = std::min(part.find('='), part.size());
     Result<std::string> name = query_decode(part.substr(0, equals), plus);
     if (!name) return name.error();

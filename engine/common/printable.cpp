@@ -33,7 +33,7 @@ Error wrong(std::size_t at, std::string_view what) {
 Result<char> byte_at(std::string_view text, std::size_t at) {
   const auto high = at < text.size() ? digit(text[at]) : std::nullopt;
   const auto low = at + 1 < text.size() ? digit(text[at + 1]) : std::nullopt;
-  if (!high || !low) return wrong(at, "two hexadecimal digits must stand here");
+  if (!high || !low) return wrong(at, "expected two hexadecimal digits");
   return static_cast<char>(*high << 4 | *low);
 }
 
@@ -80,7 +80,7 @@ Result<std::string> from_printable(std::string_view text) {
       bytes += *byte;
       at += 3;
     } else {
-      return wrong(at, "a backslash stands before another one or before xNN");
+      return wrong(at, "a backslash must be followed by another backslash or by xNN");
     }
   }
   return bytes;

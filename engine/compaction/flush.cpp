@@ -56,10 +56,10 @@ Status write_tables(const TableStore& store, const Memtable& memtable, const Ret
   if (count != memtable.entries() || digest != memtable.digest()) {
     remove_tables(store, written);
     return Error{ErrorCode::corruption,
-                 "memory of this process has changed by itself (" + std::to_string(count) + " of " +
+                 "memory corruption detected (" + std::to_string(count) + " of " +
                      std::to_string(memtable.entries()) +
-                     " entries were read back, or some differ); the log still has what was "
-                     "written: start again, and test the machine's memory"};
+                     " entries were read back, or some differ); the data is still in the "
+                     "write-ahead log: test this machine's memory and restart"};
   }
   for (FileMeta& file : written.added) edit.added.push_back(std::move(file));
   return {};

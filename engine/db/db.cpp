@@ -88,10 +88,12 @@ void DbImpl::free_states_job() { state_.free_disposed(); }
 Error DbImpl::closed() const {
   const std::lock_guard lock(failure_mutex_);
   if (!failed_.load())
-    return {failure_.code, "writes to " + options_.directory + " are suspended: " +
-                               failure_.message + "; they resume when the cause is gone"};
-  return {ErrorCode::closed, "the database in " + options_.directory + " takes no more writes: " +
-                                 to_string(failure_) + "; mend the cause and open it again"};
+    return {failure_.code, "writes to " + options_.directory +
+                               " are suspended: " + failure_.message +
+                               "; they resume automatically when the cause is fixed"};
+  return {ErrorCode::closed, "the database in " + options_.directory +
+                                 " no longer accepts writes: " + to_string(failure_) +
+                                 "; fix the cause and reopen it"};
 }
 
 Error DbImpl::fail(const Error& error) {

@@ -27,7 +27,7 @@ Status DbImpl::begin_copy(const std::string& directory) {
     const auto names = files_.list(directory);
     if (!names) return names.error();
     if (!names->empty())
-      return Error{ErrorCode::exists, directory + ": is not empty; name a new directory"};
+      return Error{ErrorCode::exists, directory + ": is not empty; specify a new directory"};
   }
   if (Status created = files_.create_directory(directory); !created) return created;
   return files_.sync_directory(directory_of(directory));
@@ -158,7 +158,7 @@ Status DbImpl::verify_manifest(VerifyReport& report) {
   const std::uint64_t number = manifest_->number();
   const std::string path = manifest_path(options_.directory, number);
   if (loaded->number != number || loaded->state.files != manifest_state_.files) {
-    report.damage.push_back(path + ": does not say what was written to it");
+    report.damage.push_back(path + ": content differs from what was written");
     return {};
   }
   auto log = LogReader::open(files_, path, LogKind::manifest, number);

@@ -25,7 +25,7 @@ Status check_options(const Options& options) {
   if (options.directory.empty()) return refusal("engine options: no directory");
   if (options.tables.empty() || options.tables.size() > tables_max)
     return refusal("engine options: " + std::to_string(options.tables.size()) +
-                   " tables; allowed are 1 to " + std::to_string(tables_max));
+                   " tables; the allowed range is 1 to " + std::to_string(tables_max));
   std::set<std::string> names;
   for (const TableSpec& table : options.tables) {
     if (table.name.empty() || table.name.size() > table_name_max)
@@ -93,7 +93,7 @@ Result<OpenedTables> match_tables(const Options& options, const std::vector<Tabl
     if (std::none_of(options.tables.begin(), options.tables.end(),
                      [&](const TableSpec& wanted) { return wanted.name == table.name; }))
       missing += " \"" + table.name + "\"";
-  return refusal(options.directory + " has tables that were not named:" + missing);
+  return refusal(options.directory + " has tables that are missing from the options:" + missing);
 }
 
 // Without CURRENT only the remains of an unfinished creation may be there: they hold no data.
@@ -109,8 +109,8 @@ Status check_is_new(FileSystem& files, const std::string& directory,
       holds_data = *size > log_header_size;
     }
     if (holds_data)
-      return Error{ErrorCode::corruption, current_path(directory) + ": missing, though " + name +
-                                              " is there; restore it or empty the directory"};
+      return Error{ErrorCode::corruption, current_path(directory) + ": missing, although " + name +
+                                              " exists; restore it or empty the directory"};
   }
   return {};
 }
@@ -128,7 +128,7 @@ DbIdentity new_identity(const Options& options) {
 
 Result<std::unique_ptr<Db>> Db::open(Options options, FileSystem& files, Lanes lanes) {
   if (Status valid = check_options(options); !valid) return valid.error();
-  if (lanes.compaction.empty()) return refusal("engine: no lane for compaction");
+  if (lanes.compaction.empty()) return refusal("engine: no worker queue for compaction");
   const std::string& directory = options.directory;
   if (Status created = create_durably(files, directory); !created) return created.error();
   if (Status safe = files.check_private(directory); !safe) return safe.error();

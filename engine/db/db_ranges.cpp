@@ -181,7 +181,7 @@ Result<IngestReport> DbImpl::ingest(TableId table, const std::string& directory)
     return Error{ErrorCode::invalid_argument,
                  directory + ": the table \"" + (*source)->table().name +
                      "\" it was written from and the table \"" + spec.name +
-                     "\" differ in token_order; name a table of the same kind"};
+                     "\" differ in token_order; specify a table of the same kind"};
   if (Status whole = (*source)->verify(); !whole) return whole.error();
   const IngestReport totals = (*source)->totals();
   if (totals.files == 0) return totals;
@@ -209,10 +209,10 @@ Status DbImpl::check_unused(TableId id, const OpenedExport& source) const {
   if (!entries->valid()) return entries->status();
   const std::string_view key = entries->entry().key;
   if (key > largest) return {};
-  return Error{ErrorCode::exists, source.directory() + ": its keys go from " + readable(smallest) +
-                                      " to " + readable(largest) + ", where the table \"" +
-                                      options_.tables[id].name + "\" holds " + readable(key) +
-                                      " already; drop that range first"};
+  return Error{ErrorCode::exists,
+               source.directory() + ": its keys range from " + readable(smallest) + " to " +
+                   readable(largest) + ", where the table \"" + options_.tables[id].name +
+                   "\" holds " + readable(key) + " already; drop that range first"};
 }
 
 // Writes the export's entries as files of this database's deepest level. A file there whose keys

@@ -43,7 +43,7 @@ Status DbImpl::admit(const Batch& batch) {
   schedule_flush();
   schedule_compaction();
   return Error{ErrorCode::busy, "the database in " + options_.directory +
-                                    " cannot keep up: full is " + pressure().reason +
+                                    " is overloaded: limit reached for " + pressure().reason +
                                     "; try again later"};
 }
 

@@ -36,7 +36,7 @@ class LiveEntries final : public EntryIterator {
 
 Error no_export(const std::string& directory, const std::string& why) {
   return {ErrorCode::invalid_argument,
-          directory + ": " + why + "; name a directory that an export wrote"};
+          directory + ": " + why + "; specify a directory created by an export"};
 }
 
 }  // namespace
@@ -96,7 +96,7 @@ Status OpenedExport::load() {
   if (!list) {
     if (list.error().code != ErrorCode::not_found) return list.error();
     return Error{ErrorCode::not_found, manifest_path(store_.directory, list_number) +
-                                           ": missing, so there is no whole export; export again"};
+                                           ": missing, so the export is incomplete; export again"};
   }
   if (list->tables.size() != 1 || list->log_number != 0)
     return no_export(store_.directory, "its manifest is that of a database");
@@ -107,7 +107,7 @@ Status OpenedExport::load() {
   for (auto& [number, file] : list->files) {
     if (file.level != level || file.max_sequence != ingested_sequence)
       return no_export(store_.directory,
-                       "table file " + std::to_string(number) + " is not as exports have them");
+                       "table file " + std::to_string(number) + " is not a valid export file");
     totals_.entries += file.entries;
     totals_.bytes += file.size;
     ++totals_.files;
@@ -117,7 +117,7 @@ Status OpenedExport::load() {
   if (!readers) {
     if (readers.error().code != ErrorCode::not_found) return readers.error();
     return Error{ErrorCode::corruption,
-                 readers.error().message + " (the export's list names it); export again"};
+                 readers.error().message + " (listed in the export); export again"};
   }
   auto version = Version(1).apply(edit, *readers);
   if (!version)

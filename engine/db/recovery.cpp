@@ -40,7 +40,7 @@ class LogRecovery {
 
   Error damaged(std::uint64_t number, std::uint64_t offset, const std::string& what) const {
     return {ErrorCode::corruption, path(number) + " at " + std::to_string(offset) + ": " + what +
-                                       "; restore it or refill the node"};
+                                       "; restore the file or rebuild the node from replicas"};
   }
 
   // Each segment is replayed once its successor is known, which tells where it must end.
@@ -49,7 +49,7 @@ class LogRecovery {
       if (number < state_.log_number) continue;
       if (Status taken = take_segment(number); !taken) return taken;
     }
-    if (!current_) return damaged(state_.log_number, 0, "missing, though the manifest names it");
+    if (!current_) return damaged(state_.log_number, 0, "missing, but listed in the manifest");
     return torn_ ? Status() : replay(nullptr);
   }
 
@@ -89,7 +89,7 @@ class LogRecovery {
     const std::uint64_t number = reader.header().number;
     const auto synced = [&] {
       return damaged(*torn_, 0,
-                     "its end is torn, but " + path(number) + " proves that it was synced");
+                     "its end is torn, but " + path(number) + " shows that it was synced");
     };
     if (reader.header().previous_synced) return synced();
     while (const auto frame = reader.next())
@@ -104,7 +104,7 @@ class LogRecovery {
   Status pass_over(LogReader& reader) const {
     if (reader.next())
       return damaged(reader.header().number, log_header_size,
-                     "frames in a segment that the manifest does not know");
+                     "frames in a segment that is not listed in the manifest");
     return reader.check_tail();
   }
 
@@ -117,27 +117,27 @@ class LogRecovery {
       const auto frame = current_->next();
       if (!frame) break;
       if (next != nullptr && frame->end > next->previous_end)
-        return damaged(number, at, "a frame reaches beyond the recorded end");
+        return damaged(number, at, "a frame extends past the recorded end");
       if (Status applied = apply(*frame, number, at); !applied) return applied;
     }
     if (next == nullptr) return current_->check_tail();
     if (current_->end() != next->previous_end) {
       if (next->previous_synced)
-        return damaged(number, current_->end(),
-                       "no valid frame, but the next segment was begun at " +
-                           std::to_string(next->previous_end));
+        return damaged(
+            number, current_->end(),
+            "no valid frame, but the next segment starts at " + std::to_string(next->previous_end));
       torn_ = number;
       return current_->check_tail();
     }
     if (current_->next())
-      return damaged(number, next->previous_end, "frames behind the recorded end");
+      return damaged(number, next->previous_end, "frames after the recorded end");
     return {};
   }
 
   Status apply(const LogFrame& frame, std::uint64_t number, std::uint64_t at) {
     if (frame.type == FrameType::pad) return {};
     if (frame.type != FrameType::batch || frame.count == 0)
-      return damaged(number, at, "a frame of an unexpected kind");
+      return damaged(number, at, "unexpected frame type");
     if (frame.first_sequence != recovered_.last_sequence + 1)
       return damaged(number, at,
                      "sequence " + std::to_string(frame.first_sequence) + " follows " +

@@ -79,7 +79,7 @@ Result<std::unique_ptr<Inspector>> Inspector::open(FileSystem& files,
   if (!manifest) return manifest.error();
   if (manifest->number == 0)
     return Error{ErrorCode::corruption,
-                 current_path(directory) + ": missing; repair finds the manifest again"};
+                 current_path(directory) + ": missing; run repair to recover the manifest"};
   inspector->manifest_ = std::move(*manifest);
   const ManifestState& state = inspector->manifest_.state;
   auto logs = replay(files, directory, state);
@@ -109,8 +109,8 @@ Result<TableId> Inspector::table(std::string_view name) const {
     if (state().tables[i].name == name) return static_cast<TableId>(i);
     known += (known.empty() ? "" : ", ") + state().tables[i].name;
   }
-  return Error{ErrorCode::not_found,
-               directory_ + ": has no table \"" + std::string(name) + "\"; there are " + known};
+  return Error{ErrorCode::not_found, directory_ + ": has no table \"" + std::string(name) +
+                                         "\"; available tables: " + known};
 }
 
 std::unique_ptr<Iterator> Inspector::scan(TableId table, const Range& range) const {

@@ -34,7 +34,7 @@ class LogWalk {
     if (question_.begin &&
         !std::binary_search(numbers.begin(), numbers.end(), question_.begin->number))
       damage(log_path(directory_, question_.begin->number) +
-             ": missing, though the manifest names it");
+             ": missing, but listed in the manifest");
     for (std::size_t i = 0; i < logs_.size(); ++i) judge(i);
     return std::move(survey_);
   }
@@ -78,7 +78,8 @@ class LogWalk {
     const bool unborn = !log->header && segment.size <= log_header_size && !is_first(number);
     if (unborn) {
       segment.state = SegmentState::empty;
-      survey_.notes.push_back(path + ": its creation was cut short by a crash; it holds nothing");
+      survey_.notes.push_back(path +
+                              ": its creation was interrupted by a crash; it contains no data");
     } else {
       logs_.push_back({std::move(*log), survey_.segments.size(), true});
     }
@@ -97,7 +98,7 @@ class LogWalk {
       return;
     }
     if (!log.header) {
-      damage_at(log, 0, "this is no log header");
+      damage_at(log, 0, "invalid log header");
       segment.state = SegmentState::damaged;
       loaded.readable = false;
       // What the header told apart from these two is not needed to check the frames.
@@ -123,7 +124,7 @@ class LogWalk {
         return "it does not begin where the tables end";
       if (!question_.begin && header.previous != 0)
         survey_.notes.push_back(log_path(directory_, header.previous) +
-                                ": not there, which is right if all of it had been flushed");
+                                ": absent, which is expected if it was fully flushed");
       expected_ = header.first_sequence;
       return "";
     }
@@ -135,7 +136,7 @@ class LogWalk {
     } else if (question_.begin) {
       // Made by an open that did not come to its end: nothing was ever written to it.
       if (logs_[i].log.find_frame(log_header_size))
-        return "frames in a segment that the manifest does not know";
+        return "frames in a segment that is not listed in the manifest";
       return "";
     }
     if (header.first_sequence == expected_) return "";
@@ -164,7 +165,7 @@ class LogWalk {
         if (recorded || find_proof(log.bytes, end, *log.header)) {
           damage_at(log, end,
                     "no valid frame, but the frame at " + std::to_string(found->offset) +
-                        " proves that one was there");
+                        " shows that one was written");
           segment.state = SegmentState::damaged;
         } else {
           survey_.notes.push_back(log.path + " at " + std::to_string(end) +
@@ -175,7 +176,7 @@ class LogWalk {
         skipped = true;
       }
       if (recorded && found->offset >= *recorded) {
-        damage_at(log, *recorded, "frames behind the recorded end");
+        damage_at(log, *recorded, "frames after the recorded end");
         segment.state = SegmentState::damaged;
       }
       take(log, *found, segment, skipped);
@@ -191,13 +192,13 @@ class LogWalk {
               LogSegment& segment, bool skipped) {
     if (recorded && end < *recorded) {
       damage_at(log, end,
-                "no valid frame, but the next segment was begun at " + std::to_string(*recorded));
+                "no valid frame, but the next segment starts at " + std::to_string(*recorded));
       segment.state = SegmentState::damaged;
     } else if (!recorded && !is_blank(log.bytes, end) && !skipped &&
                segment.state == SegmentState::whole) {
-      survey_.notes.push_back(log.path + " at " + std::to_string(end) +
-                              ": the tail was torn by a crash; what was acknowledged as durable "
-                              "is before it");
+      survey_.notes.push_back(
+          log.path + " at " + std::to_string(end) +
+          ": the tail was torn by a crash; all writes acknowledged as durable precede it");
       segment.state = SegmentState::torn;
     } else if (end == log_header_size && segment.state == SegmentState::whole) {
       segment.state = SegmentState::empty;
@@ -236,13 +237,13 @@ class LogWalk {
     std::string wrong;
     bool usable = true;
     if (frame.type != FrameType::batch || frame.count == 0) {
-      wrong = "a frame of an unexpected kind";
+      wrong = "unexpected frame type";
       usable = false;
     } else if (!changes.finished()) {
       wrong = "malformed changes";
       usable = false;
     } else if (greatest >= question_.tables.size()) {
-      wrong = "a change of table " + std::to_string(greatest) + ", which is not known";
+      wrong = "a write to table " + std::to_string(greatest) + ", which is unknown";
       usable = false;
       survey_.unknown_table = std::max(survey_.unknown_table.value_or(0), greatest);
     } else if (frame.first_sequence != expected_ && !skipped && !broken_) {

@@ -31,7 +31,7 @@ class Reading {
     counts_ = counts;
     const LogBytes& log = manifest.log;
     if (!log.header) {
-      say(at(log.path, 0, "this is no manifest's header"));
+      say(at(log.path, 0, "invalid manifest header"));
       return {};
     }
     manifest.state.identity = log.header->identity;
@@ -48,7 +48,7 @@ class Reading {
     if (in_order && manifest.edits == 0)
       say(at(log.path, end, "no valid edit"));
     else if (in_order && end < log.bytes.size())
-      survey_.notes.push_back(at(log.path, end, "the last edit was cut short by a crash"));
+      survey_.notes.push_back(at(log.path, end, "the last edit was truncated by a crash"));
     return {};
   }
 
@@ -65,7 +65,7 @@ class Reading {
     if (!edit && edit.error().code != ErrorCode::corruption)
       return Error{edit.error().code, at(path, found.offset, edit.error().message)};
     if (!edit || found.frame.type != FrameType::edit) {
-      say(at(path, found.offset, "an edit makes no sense"));
+      say(at(path, found.offset, "an edit is inconsistent"));
       in_order = false;
       return {};
     }
@@ -155,7 +155,7 @@ Result<ManifestSurvey> survey_manifests(FileSystem& files, const std::string& di
   });
   if (survey.current_valid && !named_is_there)
     survey.damage.push_back(manifest_path(directory, survey.current) +
-                            ": missing, though CURRENT names it");
+                            ": missing, but referenced by CURRENT");
   const std::uint64_t chosen = choose(survey, manifests);
   for (OneManifest& manifest : manifests)
     if (manifest.number == chosen) adopt(manifest, greatest, survey);

@@ -96,19 +96,19 @@ class Surveyor {
       if (known) return {};
       return mixed_up("the manifest belongs to database " +
                       hexadecimal(database_id(survey_.identity)) +
-                      " and all other files to another; bring back the right CURRENT and "
-                      "manifest, or move them away to repair without");
+                      " and all other files to another; restore the correct CURRENT and manifest, "
+                      "or move them away to repair without them");
     }
     for (const DbIdentity& identity : survey_.manifest.identities)
       seen.insert(database_id(identity));
     if (seen.empty())
-      return mixed_up("no file tells which database this is, nothing can be read; restore it");
+      return mixed_up("no readable file identifies the database; restore it from a backup");
     if (seen.size() > 1) {
       std::string ids;
       for (const std::uint64_t id : seen) ids += (ids.empty() ? "" : ", ") + hexadecimal(id);
-      return mixed_up("files of several databases (" + ids +
-                      ") and no manifest that tells which one this is; move those of the others "
-                      "away");
+      return mixed_up(
+          "files of several databases (" + ids +
+          ") and no manifest that identifies this one; move the other databases' files away");
     }
     complete_identity(*seen.begin());
     return {};
@@ -156,8 +156,8 @@ class Surveyor {
   }
 
   Error nameless(std::size_t table) const {
-    return mixed_up("no file tells the name of table " + std::to_string(table) +
-                    "; give all names in the order in which they were created");
+    return mixed_up("no file records the name of table " + std::to_string(table) +
+                    "; specify all names in the order in which the tables were created");
   }
 
   // Which files are there and which should be; and so, who decides what is needed.
@@ -185,8 +185,8 @@ class Surveyor {
     if (manifest.complete && !survey_.manifest_decides)
       survey_.damage.push_back(manifest_path(directory_, manifest.number) + " at " +
                                std::to_string(manifest.size) +
-                               ": edits must have been lost behind this place, for files that it "
-                               "names are missing and others are there");
+                               ": edits after this offset were lost: some listed files are missing "
+                               "and unlisted ones exist");
     return {};
   }
 
@@ -254,13 +254,12 @@ Result<std::unique_ptr<FileLock>> lock_database(FileSystem& files, const std::st
   };
   if (std::none_of(present->begin(), present->end(), is_ours))
     return Error{ErrorCode::not_found,
-                 directory + ": holds no file of a database; name the directory that has them"};
+                 directory + ": contains no database files; specify the database directory"};
   if (!files.exists(lock_path(directory))) return std::unique_ptr<FileLock>();
   auto lock = files.lock(lock_path(directory));
   if (!lock && lock.error().code == ErrorCode::denied)
-    return Error{ErrorCode::denied, directory +
-                                        ": a running node has it open; stop the node "
-                                        "and try again"};
+    return Error{ErrorCode::denied,
+                 directory + ": in use by a running node; stop the node and try again"};
   return lock;
 }
 

@@ -36,10 +36,9 @@ class TablesSurvey {
       return {};
     }
     if (facts.header_valid && facts.number != number)
-      return Error{ErrorCode::corruption, directory_ + ": " + table_path("", number).substr(1) +
-                                              " is really " +
-                                              table_path("", facts.number).substr(1) +
-                                              "; give it its own name back, then try again"};
+      return Error{ErrorCode::corruption,
+                   directory_ + ": " + table_path("", number).substr(1) + " is really " +
+                       table_path("", facts.number).substr(1) + "; rename it back, then try again"};
     const bool given_up = survey_.manifest.removed.contains(number);
     const bool needed = survey_.manifest_decides ? table.named : !given_up;
     if (!needed) {
@@ -56,7 +55,7 @@ class TablesSurvey {
     const bool given_up =
         !survey_.manifest_decides && survey_.manifest.removed.contains(table.meta.number);
     if (!given_up)
-      survey_.damage.push_back(path + ": missing, though the manifest names it; it had " +
+      survey_.damage.push_back(path + ": missing, but listed in the manifest; it had " +
                                description(table));
     return {};
   }
@@ -104,14 +103,14 @@ class TablesSurvey {
     }
     if (facts.meta && !knows_table) {
       table.state = TableState::unreadable;
-      survey_.damage.push_back(table_path(directory_, table.meta.number) +
-                               ": its properties are damaged and no manifest tells which table "
-                               "its entries belong to");
+      survey_.damage.push_back(
+          table_path(directory_, table.meta.number) +
+          ": its properties are damaged and no manifest records which table its entries belong to");
       return {};
     }
     if (!facts.header_valid)
       survey_.damage.push_back(table_path(directory_, table.meta.number) +
-                               " at 0: this is no table header");
+                               " at 0: invalid table header");
     return count_readable(table, facts);
   }
 
@@ -123,7 +122,7 @@ class TablesSurvey {
     table.entries = 0;
     if (!facts.meta) {
       survey_.damage.push_back(path +
-                               ": its footer is damaged, so that nothing of it can be found" +
+                               ": its footer is damaged, so none of its entries can be read" +
                                (table.meta.entries > 0 ? "; it had " + description(table) : ""));
       return {};
     }
@@ -168,7 +167,7 @@ class TablesSurvey {
       if (!parts_cover(parts->second, keys->second.first, keys->second.second)) continue;
       table.state = TableState::leftover;
       survey_.notes.push_back(table_path(directory_, table.meta.number) +
-                              ": left out, for other files have taken its place");
+                              ": skipped, because other files have replaced it");
     }
   }
 

@@ -129,7 +129,7 @@ void SalvageIterator::skip_damage() {
   if (what.empty()) return;
   std::string keys = last_key_.empty() ? "from the first one" : "after " + quoted(last_key_);
   keys += source_.valid() ? " and before " + quoted(source_.entry().key) : " to the last one";
-  lost_.push_back(what + "; keys " + keys + " were in what cannot be read");
+  lost_.push_back(what + "; keys " + keys + " were in the unreadable part");
 }
 
 }  // namespace ouro::engine

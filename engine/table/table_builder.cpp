@@ -58,7 +58,7 @@ Status TableBuilder::add(const Entry& entry) {
   if (meta_.entries > 0 && !before(last, entry))
     return Error{ErrorCode::corruption,
                  path_ + ": entries to be written are out of order at number " +
-                     std::to_string(meta_.entries) + "; what they were read from is damaged"};
+                     std::to_string(meta_.entries) + "; their source is corrupt"};
   if (!block_.empty() && block_.size_with(entry) > store_.options.block_bytes) {
     const Status written = write_block();
     if (!written) return written;

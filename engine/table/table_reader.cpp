@@ -72,13 +72,13 @@ Status TableReader::load(Trust trust) {
   if (!index) return index.error();
   auto decoded = Index::decode(*index, table_header_size, footer->filter.offset);
   if (!decoded || decoded->count() != footer->blocks)
-    return damaged(footer->index.offset, "the index makes no sense");
+    return damaged(footer->index.offset, "the index is malformed");
   index_ = std::move(*decoded);
   if (footer->filter.size > 0 && trust == Trust::everything) {
     const auto bytes = read_section(footer->filter, BlockType::filter);
     if (!bytes) return bytes.error();
     filter_ = Filter::decode(*bytes);
-    if (!filter_) return damaged(footer->filter.offset, "the filter makes no sense");
+    if (!filter_) return damaged(footer->filter.offset, "the filter is malformed");
   }
   removes_ = footer->removes;
   properties_ = footer->properties;
@@ -92,7 +92,7 @@ Status TableReader::check_header() const {
   const Status read = file_->read(0, bytes, ReadMode::blocking);
   if (!read) return read;
   const auto header = decode_table_header({bytes, sizeof bytes});
-  if (!header) return damaged(0, "this is no table header");
+  if (!header) return damaged(0, "invalid table header");
   if (header->version != table_format_version)
     return Error{ErrorCode::unsupported,
                  path_ + ": format version " + std::to_string(header->version) +
@@ -131,7 +131,7 @@ Status TableReader::check_footer(const Footer& footer) const {
       footer.filter.offset + footer.filter.size != footer.index.offset ||
       footer.index.offset + footer.index.size != footer.properties.offset ||
       footer.properties.offset + footer.properties.size != offset)
-    return damaged(offset, "the footer's sections do not fit together");
+    return damaged(offset, "the footer's sections are inconsistent");
   if (footer.number != meta_.number || footer.database_id != store_.database_id ||
       footer.entries != meta_.entries || footer.min_sequence != meta_.min_sequence ||
       footer.max_sequence != meta_.max_sequence || footer.removes > footer.entries)
@@ -268,7 +268,7 @@ Result<std::shared_ptr<const Block>> TableReader::decode_block(std::string_view 
   thread_local Scratch scratch;
   if (trailer->compression == Compression::lz4) {
     if (trailer->raw_size > block_raw_size_max)
-      return damaged(offset, "a block claims to be too large");
+      return damaged(offset, "a block's declared size is too large");
     const std::span<char> room = scratch.take(trailer->raw_size);
     const int got = LZ4_decompress_safe(raw.data(), room.data(), static_cast<int>(raw.size()),
                                         static_cast<int>(trailer->raw_size));
@@ -277,7 +277,7 @@ Result<std::shared_ptr<const Block>> TableReader::decode_block(std::string_view 
     raw = {room.data(), trailer->raw_size};
   }
   auto block = unpack_block(raw, home);
-  if (!block) return damaged(offset, "a block makes no sense");
+  if (!block) return damaged(offset, "a block is malformed");
   return block;
 }
 

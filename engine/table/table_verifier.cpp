@@ -36,7 +36,7 @@ Result<bool> TableVerifier::step(std::size_t bytes, VerifyReport& report) {
   if (!block_lost_) check_totals(report);
   damaged_ = damaged_ || report.damage.size() > damage_before;
   if (!damaged_ && hash_.finish() != table_.meta_.checksum)
-    report_damage(0, "the file is not what was written", report);
+    report_damage(0, "the file's content differs from what was written", report);
   return true;
 }
 
@@ -114,9 +114,9 @@ void TableVerifier::check_entry(const Entry& entry, VerifyReport& report) {
   if (!last_key_.empty() && !before(last, entry))
     report_damage(offset, "entries are out of order", report);
   else if (table_.index_.find(key_prefix(entry.key), entry.key, entry.sequence) != next_block_)
-    report_damage(offset, "the index does not lead to an entry of this block", report);
+    report_damage(offset, "the index does not point to an entry of this block", report);
   else if (!table_.may_contain(entry.key, hash64(entry.key)))
-    report_damage(offset, "the filter denies a key of this block", report);
+    report_damage(offset, "the filter lacks a key of this block", report);
   if (entries_ == 0) first_key_.assign(entry.key);
   if (last_key_ != entry.key) last_key_.assign(entry.key);
   last_sequence_ = entry.sequence;
@@ -131,7 +131,7 @@ void TableVerifier::check_totals(VerifyReport& report) const {
   if (entries_ != meta.entries || removes_ != table_.removes_ || first_key_ != meta.smallest ||
       last_key_ != meta.largest || min_sequence_ != meta.min_sequence ||
       max_sequence_ != meta.max_sequence)
-    report_damage(meta.size, "the entries are not those that manifest and footer tell of", report);
+    report_damage(meta.size, "the entries do not match the manifest and footer", report);
 }
 
 void TableVerifier::report_damage(std::uint64_t offset, std::string_view what,

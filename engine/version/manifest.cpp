@@ -112,11 +112,11 @@ Status ManifestState::apply(const ManifestEdit& edit) {
   for (const TableSpec& table : edit.tables) tables.push_back(table);
   for (const std::uint64_t number : edit.files.removed)
     if (files.erase(number) == 0)
-      return damaged("it removes file " + std::to_string(number) + ", which is not there");
+      return damaged("it removes file " + std::to_string(number) + ", which does not exist");
   for (const FileMeta& file : edit.files.added) {
     if (file.table >= tables.size())
       return damaged("it adds a file to table " + std::to_string(file.table) +
-                     ", which is not there");
+                     ", which does not exist");
     if (!files.emplace(file.number, file).second)
       return damaged("it adds file " + std::to_string(file.number) + " twice");
   }
@@ -165,7 +165,8 @@ Result<std::uint64_t> read_current(FileSystem& files, const std::string& directo
   }
   const auto name = parse_file_name(std::string_view(*content).substr(0, content->find(' ')));
   if (!name || name->kind != FileKind::manifest || *content != current_content(name->number))
-    return Error{ErrorCode::corruption, path + " at 0: damaged; restore it or refill the node"};
+    return Error{ErrorCode::corruption,
+                 path + " at 0: damaged; restore the file or rebuild the node from replicas"};
   return name->number;
 }
 
@@ -178,7 +179,7 @@ Status load_edits(LogReader& reader, const std::string& path, ManifestState& sta
       return Error{error.code, path + " at " + std::to_string(at) + ": " + error.message};
     };
     if (frame->type == FrameType::pad) continue;
-    if (frame->type != FrameType::edit) return in_place(damaged("a frame of another kind"));
+    if (frame->type != FrameType::edit) return in_place(damaged("unexpected frame type"));
     const auto edit = decode_manifest_edit(frame->payload);
     if (!edit) return in_place(edit.error());
     if (Status applied = state.apply(*edit); !applied) return in_place(applied.error());
@@ -186,8 +187,9 @@ Status load_edits(LogReader& reader, const std::string& path, ManifestState& sta
   }
   // The first frame was durable before anything named this file, so it cannot be a torn tail.
   if (first)
-    return Error{ErrorCode::corruption, path + " at " + std::to_string(reader.end()) +
-                                            ": no valid frame; restore it or refill the node"};
+    return Error{ErrorCode::corruption,
+                 path + " at " + std::to_string(reader.end()) +
+                     ": no valid frame; restore the file or rebuild the node from replicas"};
   return reader.check_tail();
 }
 
@@ -215,7 +217,7 @@ Result<LoadedManifest> load_manifest(FileSystem& files, const std::string& direc
     // CURRENT was only written once this file was durable.
     if (state.error().code != ErrorCode::not_found) return state.error();
     return Error{ErrorCode::corruption,
-                 manifest_path(directory, *number) + ": missing, though CURRENT names it"};
+                 manifest_path(directory, *number) + ": missing, but referenced by CURRENT"};
   }
   loaded.state = std::move(*state);
   return loaded;

@@ -64,13 +64,13 @@ Status Batch::check(std::size_t table_count) const {
                    std::to_string(table_count));
   const std::size_t wrong_key = key_min_ == 0 ? key_min_ : key_max_;
   if (wrong_key == 0 || wrong_key > key_size_max)
-    return invalid("a key has " + std::to_string(wrong_key) + " bytes; allowed are 1 to " +
+    return invalid("a key has " + std::to_string(wrong_key) + " bytes; the allowed range is 1 to " +
                    std::to_string(key_size_max));
   if (value_max_ > value_size_max)
-    return invalid("a value has " + std::to_string(value_max_) + " bytes; allowed are " +
+    return invalid("a value has " + std::to_string(value_max_) + " bytes; the limit is " +
                    std::to_string(value_size_max));
   if (size() > batch_size_max)
-    return invalid("a batch has " + std::to_string(size()) + " bytes; allowed are " +
+    return invalid("a batch has " + std::to_string(size()) + " bytes; the limit is " +
                    std::to_string(batch_size_max));
   return {};
 }

@@ -47,10 +47,11 @@ std::optional<LogFrame> LogReader::next() {
 
 Status LogReader::check_tail() const {
   if (const auto later = find_proof(bytes_, end_, header_))
-    return Error{ErrorCode::corruption,
-                 path_ + " at " + std::to_string(end_) + ": no valid frame, but the frame at " +
-                     std::to_string(later->offset) +
-                     " proves that one was synced; restore this file or refill the node"};
+    return Error{
+        ErrorCode::corruption,
+        path_ + " at " + std::to_string(end_) + ": no valid frame, but the frame at " +
+            std::to_string(later->offset) +
+            " shows that one was synced; restore the file or rebuild the node from replicas"};
   return {};
 }
 

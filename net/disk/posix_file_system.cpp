@@ -58,8 +58,8 @@ Status check_owner_and_mode(const std::string& path, const struct stat& status) 
   if ((status.st_mode & open_to_others) != 0) {
     const mode_t wanted = S_ISDIR(status.st_mode) ? directory_mode : file_mode;
     return Error{ErrorCode::denied, path + " has mode " + octal(status.st_mode) +
-                                        ", which lets other users in: `chmod " + octal(wanted) +
-                                        " " + path + "`"};
+                                        ", which gives other users access: `chmod " +
+                                        octal(wanted) + " " + path + "`"};
   }
   return {};
 }
@@ -186,7 +186,7 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path)
   if (outcome != 0 && errno == EWOULDBLOCK)
     return Error{
         ErrorCode::denied,
-        "lock " + path + ": held already: another process uses this directory, end it first"};
+        "lock " + path + ": already held: another process is using this directory; stop it first"};
   if (outcome != 0) return system_error(errno, "lock", path);
   return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(*file)));
 }

@@ -106,7 +106,7 @@ void ChunkDecoder::on_size(std::string_view line, std::size_t body_size) {
   overhead_ += line.size() + 4;
   overhead_ -= std::min<std::uint64_t>(overhead_, allowed);
   if (overhead_ > overhead_max)
-    return refuse(400, "bad_request", "the chunked encoding carries too little");
+    return refuse(400, "bad_request", "the chunked encoding has too much overhead for its payload");
 
   if (size > body_max_ - body_size) {
     problem_ = too_large(body_max_);

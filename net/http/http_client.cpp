@@ -140,7 +140,7 @@ Error failure_before_sending(const HttpClientRequest& request, CURLcode code,
       return failure(request, ErrorCode::unreachable,
                      "the TLS handshake failed (does this port serve HTTPS?): " + detail);
     case CURLE_OPERATION_TIMEDOUT:
-      return failure(request, ErrorCode::unreachable, "no connection in time");
+      return failure(request, ErrorCode::unreachable, "the connection attempt timed out");
     default:
       return failure(request, ErrorCode::unreachable, "cannot connect: " + detail);
   }
@@ -153,14 +153,15 @@ Error failure_of(const Transfer& transfer, CURLcode code, const std::string& det
                    "the server does not accept the client certificate: " + detail);
   if (!transfer.sent) return failure_before_sending(request, code, detail);
   if (transfer.too_large || code == CURLE_FILESIZE_EXCEEDED)
-    return failure(request, ErrorCode::unsupported, "the answer is too large");
+    return failure(request, ErrorCode::unsupported, "the response is too large");
   if (code == CURLE_OPERATION_TIMEDOUT)
-    return failure(request, ErrorCode::timeout, "no answer in time");
+    return failure(request, ErrorCode::timeout, "timed out waiting for a response");
   if (code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY)
-    return failure(request, ErrorCode::corruption, "the answer is not HTTP/1.1: " + detail);
+    return failure(request, ErrorCode::corruption, "the response is not HTTP/1.1: " + detail);
   const bool closed = code == CURLE_OK || code == CURLE_ABORTED_BY_CALLBACK;
-  return failure(request, ErrorCode::connection_lost,
-                 "the connection broke before the answer: " + (closed ? "end of file" : detail));
+  return failure(
+      request, ErrorCode::connection_lost,
+      "the connection was lost before the response: " + (closed ? "end of file" : detail));
 }
 
 }  // namespace

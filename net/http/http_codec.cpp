@@ -84,7 +84,7 @@ class HeadParser final : public http::basic_parser<true> {
   static HttpProblem unknown_expectation() {
     return {.status = 417,
             .code = "expectation_failed",
-            .detail = "the only expectation understood is 100-continue"};
+            .detail = "the only supported expectation is 100-continue"};
   }
 
   void stop(std::string_view reason, error_code& error) {
@@ -138,7 +138,7 @@ class HeadParser final : public http::basic_parser<true> {
     if (head_.chunked) return stop("there is more than one Transfer-Encoding field", error);
     head_.chunked = true;
     if (!same_token(value, "chunked"))
-      stop("the only transfer encoding understood is chunked", error);
+      stop("the only supported transfer encoding is chunked", error);
   }
 
   void on_expect(std::string_view value) {
@@ -151,9 +151,9 @@ class HeadParser final : public http::basic_parser<true> {
   /// What can be judged only when all fields are known, whatever their order.
   void check_whole() {
     if (head_.chunked && head_.has_content_length)
-      reason_ = "Content-Length and Transfer-Encoding exclude each other";
+      reason_ = "Content-Length and Transfer-Encoding are mutually exclusive";
     else if (head_.chunked && traits_.version_1_0)
-      reason_ = "HTTP/1.0 has no Transfer-Encoding";
+      reason_ = "Transfer-Encoding is not allowed in HTTP/1.0";
     else if (!has_host_ && !traits_.version_1_0)
       reason_ = "HTTP/1.1 needs a Host field";
     else
@@ -173,7 +173,7 @@ class HeadParser final : public http::basic_parser<true> {
     const std::string_view rest = target.substr(scheme.size());
     const std::size_t path = std::min(rest.find_first_of("/?"), rest.size());
     if (!has_host_ || !same_token(rest.substr(0, path), host_))
-      reason_ = "the request target names another host than the Host field";
+      reason_ = "the host in the request target differs from the Host field";
     else if (path == rest.size() || rest[path] == '?')
       reason_ = "the request target has no path";
     target = rest.substr(path);
@@ -268,7 +268,7 @@ HeadScanner::Progress HeadScanner::scan(std::string_view bytes) {
     if (lines_ == 0 && end > limits_.request_line_max)
       return refuse(414, "uri_too_long", "the request line is too long");
     if (end > limits_.head_max)
-      return refuse(431, "header_too_large", "the header fields are too large together");
+      return refuse(431, "header_too_large", "the total size of the header fields is too large");
     searched_ = end;
     if (newline == bytes.npos) return Progress::need_more;
 

@@ -97,9 +97,9 @@ void HttpConnection::sweep(Instant now) {
   } else if (phase_ == Phase::lingering || is_idle()) {
     if (now >= deadline_) close();
   } else if (phase_ == Phase::head) {
-    if (now >= deadline_ && refuse_slow("the head of the request took too long")) run();
+    if (now >= deadline_ && refuse_slow("timed out reading the request head")) run();
   } else if (phase_ == Phase::body && body_is_too_slow(now)) {
-    if (refuse_slow("the body of the request came too slowly")) run();
+    if (refuse_slow("timed out reading the request body")) run();
   }
 }
 

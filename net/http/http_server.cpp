@@ -30,7 +30,8 @@ Error listen_error(const HttpServerOptions& options, std::string_view step,
   if (error == asio::error::access_denied) code = ErrorCode::denied;
   std::string message = "http listener " + options.host + ":" + std::to_string(options.port) +
                         ": " + std::string(step) + ": " + error.message();
-  if (code == ErrorCode::exists) message += ": choose another port or stop who listens there";
+  if (code == ErrorCode::exists)
+    message += ": choose another port or stop the process that listens on it";
   return Error{code, std::move(message)};
 }
 
@@ -43,8 +44,8 @@ Result<tcp::endpoint> resolve(const asio::any_io_executor& executor,
   const auto found =
       resolver.resolve(options.host, std::to_string(options.port), tcp::resolver::passive, error);
   if (error || found.empty())
-    return Error{ErrorCode::invalid_argument,
-                 "http listener: host \"" + options.host + "\" is not known: " + error.message()};
+    return Error{ErrorCode::invalid_argument, "http listener: host \"" + options.host +
+                                                  "\" cannot be resolved: " + error.message()};
   return found.begin()->endpoint();
 }
 

@@ -71,7 +71,7 @@ Result<bool> FrameReader::read_start() {
   const Result<FrameHeader> header = decode_frame_header(header_bytes);
   if (!header) return header.error();
   if (header->meta_size > meta_max_ || header->attachment_size > attachment_max_)
-    return Error{ErrorCode::corruption, "a frame is larger than this peer may send"};
+    return Error{ErrorCode::corruption, "a frame exceeds the size limit for this peer"};
   const std::size_t start_size = frame_header_size + header->meta_size;
   if (unread().size() < start_size) {
     make_room(start_size - unread().size());
@@ -79,7 +79,7 @@ Result<bool> FrameReader::read_start() {
   }
   const std::string_view meta = unread().substr(frame_header_size, header->meta_size);
   if (!frame_start_is_intact(header_bytes, meta))
-    return Error{ErrorCode::corruption, "a frame's header or metadata arrived damaged"};
+    return Error{ErrorCode::corruption, "received a frame with a corrupt header or metadata"};
   current_.emplace();
   current_->header = *header;
   current_->message.kind = header->kind;
@@ -99,7 +99,7 @@ Status FrameReader::finish_frame(std::vector<Frame>& frames) {
     const std::string_view bytes(attachment_.get(), attachment_wanted_);
     const std::string_view attachment = bytes.substr(0, current_->header.attachment_size);
     if (!attachment_is_intact(attachment, bytes.substr(attachment.size())))
-      return Error{ErrorCode::corruption, "a frame's attachment arrived damaged"};
+      return Error{ErrorCode::corruption, "received a frame with a corrupt attachment"};
     current_->message.attachment.emplace_back(std::move(attachment_), attachment);
     attachment_ = nullptr;
     attachment_wanted_ = attachment_got_ = 0;

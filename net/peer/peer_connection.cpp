@@ -423,7 +423,7 @@ void PeerConnection::tick(Instant now) {
   if (now >= given_up_at()) {
     const auto silent = std::chrono::duration_cast<std::chrono::milliseconds>(now - heard_).count();
     fail(Error{ErrorCode::connection_lost,
-               "nothing heard from the peer for " + std::to_string(silent) + " ms"});
+               "nothing received from the peer for " + std::to_string(silent) + " ms"});
     return;
   }
   if (open_ && !writing_ && now - sent_ >= heartbeat()) {

@@ -23,9 +23,10 @@ PeerIntroduction::~PeerIntroduction() {
 void PeerIntroduction::begin() {
   if (!stranger_may_ask(request_))
     return end(Error{ErrorCode::invalid_argument,
-                     "a stranger's request to " + name() + " is too large or has an attachment"});
+                     "a non-member's request to " + name() + " is too large or has an attachment"});
   if (deadline_ <= context_.clock.now())
-    return end(Error{ErrorCode::timeout, "the deadline passed before " + name() + " was asked"});
+    return end(Error{ErrorCode::timeout,
+                     "the deadline passed before the request to " + name() + " was sent"});
   connection_ = std::make_shared<PeerConnection>(context_, *this);
   FrameHeader header;
   header.type = FrameType::request;
@@ -63,7 +64,7 @@ void PeerIntroduction::tick(Instant now) {
   if (now >= deadline_) {
     const bool sent = connection_->given_end() > 0;
     end(Error{sent ? ErrorCode::timeout : ErrorCode::unreachable,
-              name() + " did not answer in time"});
+              name() + " did not respond in time"});
     return;
   }
   connection_->tick(now);

@@ -30,7 +30,8 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   }
   if (deadline <= now) {
     context_.counters.calls_timed_out.add();
-    done(Error{ErrorCode::timeout, "the deadline passed before " + name() + " was asked"});
+    done(Error{ErrorCode::timeout,
+               "the deadline passed before the request to " + name() + " was sent"});
     return;
   }
   if (parting_) {
@@ -42,7 +43,7 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   const std::size_t size = frame_header_size + request.meta.size() + attachment_size;
   if (calls_.full() || (queued > 0 && queued + size > context_.options.queued_bytes_max)) {
     context_.counters.calls_refused.add();
-    done(Error{ErrorCode::busy, "too much is under way to " + name()});
+    done(Error{ErrorCode::busy, "too many requests are in flight to " + name()});
     return;
   }
   if (!connection_ && !ended_ && now >= retry_at_) dial();
@@ -110,8 +111,8 @@ void PeerLink::refuse_request(std::uint64_t stream) {
   header.type = FrameType::error;
   header.stream = stream;
   Message reason;
-  reason.meta = encode_error(
-      Error{ErrorCode::unsupported, "requests travel on connections that the asking node dials"});
+  reason.meta = encode_error(Error{ErrorCode::unsupported,
+                                   "requests must use a connection opened by the requesting node"});
   connection_->send(header, reason);
 }
 
@@ -143,7 +144,7 @@ void PeerLink::fail_calls(std::uint64_t given_end, const std::string& reason) {
 void PeerLink::tick(Instant now) {
   for (Done& done : calls_.take_expired(now)) {
     context_.counters.calls_timed_out.add();
-    done(Error{ErrorCode::timeout, name() + " did not answer in time"});
+    done(Error{ErrorCode::timeout, name() + " did not respond in time"});
   }
   part_if_done();
   if (connection_)

@@ -54,7 +54,7 @@ class PeerServer::Session final : public PeerConnection::Events,
 
   void tick(Instant now) {
     if (now >= expires_)
-      connection_->fail(Error{ErrorCode::timeout, "a stranger stayed too long"});
+      connection_->fail(Error{ErrorCode::timeout, "a connection from a non-member timed out"});
     else
       connection_->tick(now);
   }
@@ -127,7 +127,7 @@ class PeerServer::Session final : public PeerConnection::Events,
   void on_frame(Frame frame) override {
     if (frame.header.type != FrameType::request) return;
     if (stranger() && asked_) {
-      connection_->fail(Error{ErrorCode::denied, "a stranger asked twice"});
+      connection_->fail(Error{ErrorCode::denied, "a non-member sent a second request"});
       return;
     }
     asked_ = true;
@@ -231,7 +231,7 @@ void PeerServer::limit_handshakes() {
   const auto pending = [](const auto& entry) { return !entry.second->connection().open(); };
   if (static_cast<std::size_t>(std::ranges::count_if(sessions_, pending)) < most) return;
   const std::shared_ptr<Session> oldest = std::ranges::find_if(sessions_, pending)->second;
-  oldest->connection().fail(Error{ErrorCode::busy, "too many handshakes are under way"});
+  oldest->connection().fail(Error{ErrorCode::busy, "too many handshakes are in progress"});
 }
 
 void PeerServer::accepted(tcp::socket socket) {
@@ -252,7 +252,7 @@ void PeerServer::take(HandedOver connection) {
   socket.assign(connection.v6 ? tcp::v6() : tcp::v4(), descriptor, error);
   if (error) {
     ::close(descriptor);
-    session->connection().fail(Error{ErrorCode::io, "take a connection: " + error.message()});
+    session->connection().fail(Error{ErrorCode::io, "accept a connection: " + error.message()});
     return;
   }
   session->connection().adopt(Stream(std::move(socket), std::move(connection.tls)),
@@ -303,16 +303,18 @@ void PeerServer::ended(std::uint64_t session, const Error& reason) {
 
 void PeerServer::begin(std::shared_ptr<Session> session, Frame frame) {
   if (handler_ == nullptr) {
-    session->refuse(frame.header.stream,
-                    Error{ErrorCode::unreachable, "the node is starting and serves nothing yet"});
+    session->refuse(
+        frame.header.stream,
+        Error{ErrorCode::unreachable, "the node is starting and does not serve requests yet"});
     return;
   }
   const Instant deadline =
       session->connection().arrived_at() + std::chrono::milliseconds(frame.header.deadline_ms);
   if (context_.clock.now() >= deadline) {
     context_.counters.requests_late.add();
-    session->refuse(frame.header.stream,
-                    Error{ErrorCode::timeout, "the deadline passed before the request was begun"});
+    session->refuse(
+        frame.header.stream,
+        Error{ErrorCode::timeout, "the deadline passed before the request was started"});
     return;
   }
   session->begun(frame.size());
@@ -327,7 +329,7 @@ Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Ins
   Message reply = co_await std::move(answering);
   if (reply.kind == not_served_kind) {
     session->refuse(frame.header.stream,
-                    Error{ErrorCode::unreachable, "the node does not serve this yet"});
+                    Error{ErrorCode::unreachable, "the node does not serve this request type yet"});
   } else {
     context_.counters.requests_served.add();
     session->reply(frame.header.stream, reply);

@@ -35,7 +35,7 @@ std::optional<Problem> problem_with_body(const HttpHead& head, const Route& rout
   if (head.content_length <= route.body_max) return std::nullopt;
   if (route.body_max == 0)
     return Problem(400, "body_not_allowed",
-                   "this request has no body: send it without one, or with another method");
+                   "this request does not accept a body: omit the body, or use another method");
   const std::string size = std::to_string(head.content_length);
   const std::string limit = std::to_string(route.body_max);
   if (route.path == "/v1/kv/{bucket}/{key}")

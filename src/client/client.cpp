@@ -130,7 +130,7 @@ Result<Answer> Client::post(const std::string& target, std::string document,
 
 Result<Answer> Client::ask(net::HttpClientRequest request) {
   const bool reads = request.method == "GET";
-  Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is named"};
+  Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is specified"};
   const auto authorizes = [](const auto& field) {
     return net::same_token(field.first, "Authorization");
   };

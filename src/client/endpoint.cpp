@@ -10,7 +10,7 @@ Error not_a_node(std::string_view text) {
     return Error{ErrorCode::invalid_argument, "a node's address cannot contain credentials"};
   return Error{ErrorCode::invalid_argument,
                "\"" + std::string(text) +
-                   "\" is no node: write host:port, http://host:port or "
+                   "\" is not a node address: use host:port, http://host:port or "
                    "https://host:port, such as 127.0.0.1:7070"};
 }
 

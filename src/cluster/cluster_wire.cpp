@@ -25,7 +25,7 @@ bool is(const Message& message, MessageKind kind) {
 }
 
 Error damaged() {
-  return {ErrorCode::corruption, "a node's answer about the cluster cannot be read"};
+  return {ErrorCode::corruption, "cannot decode a node's response about the cluster"};
 }
 
 // An answer begins with the format and the code of an error, 0 if there is none.
@@ -40,7 +40,7 @@ std::string answer_start(const Result<T>& answer) {
 
 Status read_start(Reader& reader) {
   if (reader.fixed<std::uint8_t>() != wire_format)
-    return reader.ok() ? Error{ErrorCode::unsupported, "a node answered in a newer format"}
+    return reader.ok() ? Error{ErrorCode::unsupported, "a node responded in a newer format"}
                        : damaged();
   const auto code = reader.fixed<std::uint8_t>();
   if (!reader.ok()) return damaged();

@@ -31,9 +31,9 @@ constexpr Duration handing_over_time = 500ms;
 constexpr std::size_t outcomes_max = 4096;
 
 Error no_leader() {
-  return {
-      ErrorCode::timeout,
-      "the metadata group has no leader: are a majority of its voters up? (see GET /v1/cluster)"};
+  return {ErrorCode::timeout,
+          "the metadata group has no leader: check that a majority of its voters is up (see GET "
+          "/v1/cluster)"};
 }
 
 /// What an error of the road means for a command. One that was under way when time ran out may be
@@ -101,7 +101,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     const auto at = std::ranges::find(outcomes, index, [](const auto& pair) { return pair.first; });
     if (at != outcomes.end()) return at->second;
     return Error{ErrorCode::connection_lost,
-                 "the command is in the log, but what came of it is not known here any more"};
+                 "the command is in the log, but its result is no longer available on this node"};
   }
 
   Task<Result<Applied>> propose_here(const Command& command, Instant deadline) {
@@ -144,10 +144,10 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
       runs = found && *found == before;
     }
     if (runs)
-      co_return Error{ErrorCode::denied, title(*current, begins.node) + " runs already, at " +
-                                             where +
-                                             ": was its data directory copied? Stop one of the "
-                                             "two; a copy must join with an empty --data-dir"};
+      co_return Error{ErrorCode::denied,
+                      title(*current, begins.node) + " is already running at " + where +
+                          ": its data directory may have been copied. Stop one of the two; a copy "
+                          "must join with an empty --data-dir"};
     co_return Status();
   }
 
@@ -228,7 +228,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (!command) co_return encode_outcome(command.error());
     if (group.status().role != raft::Role::leader)
       co_return encode_outcome(
-          Error{ErrorCode::not_leader, "this node does not lead the metadata group"});
+          Error{ErrorCode::not_leader, "this node is not the metadata leader"});
     const Result<Applied> outcome = co_await propose_here(*command, deadline);
     co_return encode_outcome(outcome);
   }
@@ -344,7 +344,7 @@ Task<Result<Epoch>> ReplicatedMetadata::ask_applied(NodeId node, Epoch epoch, In
   const Result<Epoch> applied = decode_epoch(MessageKind::reached, *reply);
   if (!applied) co_return applied.error();
   if (*applied < epoch)
-    co_return Error{ErrorCode::timeout, "the node is behind with the metadata log"};
+    co_return Error{ErrorCode::timeout, "the node is lagging behind the metadata log"};
   co_return *applied;
 }
 

@@ -94,7 +94,8 @@ Task<Result<cluster::Applied>> NodeAdministration::propose_here(cluster::Command
   }
   Result<cluster::Applied> applied =
       co_await control_.metadata().propose(std::move(command), deadline);
-  if (applied && rolls_back) applied->what += "; the change that it was joining in is rolled back";
+  if (applied && rolls_back)
+    applied->what += "; the topology change in which it was joining is rolled back";
   co_return applied;
 }
 
@@ -123,8 +124,7 @@ Task<Planned> NodeAdministration::plan_for_here(std::shared_ptr<const cluster::S
   kv::Turns::Turn turn(turns_, 1);
   const bool comes = co_await turn.comes(deadline);
   if (!comes)
-    co_return Error{ErrorCode::would_block,
-                    "other plans are being made, and too many wait already: try again in a moment"};
+    co_return Error{ErrorCode::would_block, "too many plan requests are queued: retry shortly"};
   auto start = [&](Reply<Planned> reply) {
     lane_.post(
         [state, known, reply = std::move(reply)]() mutable { reply(plan_change(*state, known)); });
@@ -149,8 +149,8 @@ Task<Result<cluster::Applied>> NodeAdministration::commit_here(std::uint64_t has
   }
   if (commit.hash != hash)
     co_return Error{ErrorCode::stale_epoch,
-                    "the cluster or what is staged has changed since that plan was made: look at "
-                    "the new plan and commit that"};
+                    "the cluster or the staged changes have changed since that plan was made: "
+                    "review the new plan and commit it"};
   cluster::CommandBody body = std::move(commit);
   co_return co_await propose_here(std::move(body), std::move(who), deadline);
 }

@@ -163,7 +163,8 @@ Task<Status> Control::wait_for_view(const bool& closing) {
     }
     co_await sleep_until(loop.clock(), loop.clock().now() + first_look);
   }
-  if (!metadata_.view()) co_return Error{ErrorCode::closed, "the node ends before it was let in"};
+  if (!metadata_.view())
+    co_return Error{ErrorCode::closed, "the node shut down before it joined the cluster"};
   co_return Status();
 }
 
@@ -264,19 +265,18 @@ void Control::turned_away(const PeerIdentity& caller) {
   refused_ = true;
   if (!founded_now) {
     spdlog::warn(
-        "msg=\"members of another cluster look for one of theirs at this address\" node={} "
+        "msg=\"a node of another cluster expects one of its members at this address\" node={} "
         "cluster={:016x}",
         to_integer(caller.node), caller.cluster);
     return;
   }
   std::string why =
-      "the data directory was empty, so this node founded a new cluster; but node " +
+      "the data directory was empty, so this node bootstrapped a new cluster; but node " +
       std::to_string(to_integer(caller.node)) +
-      " of another cluster looks for one of its members at this address. If the disk of that "
-      "member was lost, start "
-      "with an empty --data-dir and --join, and let the node take its place (ouro cluster "
-      "replace). If not, remove it there (ouro cluster lost), or use another --peer-port, and "
-      "start with an empty --data-dir";
+      " of another cluster expects one of its members at this address. If that member's disk was "
+      "lost, start with an empty --data-dir and --join, then replace the member (ouro cluster "
+      "replace). Otherwise remove it from that cluster (ouro cluster lost) or use another "
+      "--peer-port, and start with an empty --data-dir";
   nursery_.spawn(stop({{ErrorCode::denied, std::move(why)}, true}));
 }
 
@@ -376,15 +376,15 @@ void Control::look_at_own_fate() {
   if (own == nullptr) return;  // the log it has read does not reach that far yet
   if (own->lost)
     return failed_({ErrorCode::denied,
-                    "this node was declared lost, so others took over what it had: start it with "
-                    "an empty --data-dir and --join"});
+                    "this node was declared lost and its arcs were reassigned: start it with an "
+                    "empty --data-dir and --join"});
   if (own->run == parts_.run) {
     fence_.open();
     liveness_.set_registered();
   } else if (fence_.may_mint()) {
     failed_({ErrorCode::denied,
-             "another process took over the identity of this node: is its data directory in use "
-             "twice, or was it copied?"});
+             "another process took over the identity of this node: check whether its data "
+             "directory was copied or is in use twice"});
   }
 }
 
@@ -402,8 +402,7 @@ Task<void> Control::register_run() {
     if (done.error().code == ErrorCode::denied) co_await remember_refusal(done.error().message);
     if (is_refusal(done.error().code)) co_return failed_(done.error());
     spdlog::warn(
-        "msg=\"this run is not registered yet, so other nodes coordinate its writes\" "
-        "why=\"{}\"",
+        "msg=\"this boot is not registered yet, so other nodes coordinate its writes\" why=\"{}\"",
         to_string(done.error()));
     co_await registering_->wait_until(loop.clock().now() + look_again);
   }

@@ -51,8 +51,9 @@ Status check_config(const NodeConfig& config, const Storage& storage) {
     if (Status seated = cluster::check_seat({config.zone, config.weight}); !seated) return seated;
     return cluster::check_address(config.host, config.http_port, config.peer_port);
   } else if (!*known && config.seeds.empty()) {
-    return Error{ErrorCode::invalid_argument,
-                 "the data directory is empty: name a member to --join, or found a cluster"};
+    return Error{
+        ErrorCode::invalid_argument,
+        "the data directory is empty: specify a member with --join, or bootstrap a cluster"};
   }
   return {};
 }

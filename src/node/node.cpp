@@ -211,7 +211,7 @@ class Node::Impl {
     Clock& clock = world_.control().clock();
     while (stored && ring_bits() < *stored && !closing_)
       co_await sleep_until(clock, clock.now() + poll_again);
-    if (closing_) co_return Error{ErrorCode::closed, "the node ends before it has begun"};
+    if (closing_) co_return Error{ErrorCode::closed, "the node shut down during startup"};
     co_return stored;
   }
 

@@ -45,7 +45,7 @@ Status is_still_member(const Standing& standing) {
   const cluster::Member* const own = member(*standing.state, standing.identity.node);
   if (own != nullptr && !own->lost) return {};
   return Error{ErrorCode::denied,
-               "this node was removed or declared lost: it has no part in the cluster any more"};
+               "this node was removed or declared lost and is no longer part of the cluster"};
 }
 
 }  // namespace
@@ -63,7 +63,8 @@ Result<Standing> look(engine::Db& meta) {
   const auto identity = cluster::read_identity(meta, system_table);
   if (!identity) return identity.error();
   if (!*identity)
-    return Error{ErrorCode::not_found, "the directory belongs to no node: it was never started"};
+    return Error{ErrorCode::not_found,
+                 "the directory does not belong to a node: it was never started"};
   standing.identity = **identity;
   const Result<raft::Survey> log = raft::survey(meta, raft_table);
   if (!log && log.error().code != ErrorCode::not_found) return log.error();
@@ -80,10 +81,10 @@ Status may_take_over(const Standing& standing, bool from_backup) {
   const NodeId self = standing.identity.node;
   if (!standing.state || !now.is_member(self))
     return Error{ErrorCode::not_found,
-                 "this node has no metadata log of its own to lead with: choose another survivor"};
+                 "this node has no metadata log to recover from: choose another survivor"};
   if (!from_backup && !now.is_joint() && now.voters == std::vector<NodeId>{self})
     return Error{ErrorCode::denied,
-                 "nothing to do: this node is the only voter already, so start it"};
+                 "nothing to do: this node is already the only voter, so start it"};
   return {};
 }
 
@@ -92,12 +93,12 @@ Status may_wait_for(const Standing& standing, const Takeover& leader, bool accep
   const raft::Survey& log = standing.log;
   if (log.group == leader.group)
     return Error{ErrorCode::denied,
-                 "nothing to do: this node belongs to that group already, so start it"};
+                 "nothing to do: this node already belongs to that group, so start it"};
   if (accept_log_loss) return {};
   if (std::pair(log.last_term, log.last) <= std::pair(leader.last_term, leader.last)) return {};
   return Error{ErrorCode::stale_epoch,
-               "this node's log says more than that of the survivor that shall lead: let this one "
-               "lead instead, or what only its log says is lost"};
+               "this node's log is more recent than that of the chosen leader: make this node the "
+               "leader instead, or its newer entries are lost"};
 }
 
 Result<Takeover> take_over(engine::Db& meta, raft::GroupId group, bool from_backup) {

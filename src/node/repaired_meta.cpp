@@ -83,8 +83,8 @@ Status forget(engine::Db& meta, const Result<Standing>& standing, const NodeConf
   std::uint64_t number = 0;
   while (number == 0) number = random.next();
   spdlog::warn(
-      "msg=\"the metadata of this node was repaired: it waits until a majority of the others has "
-      "taken note\" directory=\"{}\"",
+      "msg=\"the metadata of this node was repaired: waiting for a majority of the other voters to "
+      "readmit it\" directory=\"{}\"",
       config.directory);
   return raft::forget_promises(meta, raft_table, number);
 }

@@ -53,9 +53,10 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
                               "has registered its start",
                       .fix = "ouro cluster status"});
   if (!signs.foreign_peer.empty())
-    faults.push_back({.code = "foreign_founding",
-                      .text = "has met a node of another founding: " + signs.foreign_peer,
-                      .fix = "ouro node logs"});
+    faults.push_back(
+        {.code = "foreign_founding",
+         .text = "has contacted a node of a separately founded cluster: " + signs.foreign_peer,
+         .fix = "ouro node logs"});
   if (signs.catching_up)
     faults.push_back({.code = "catching_up",
                       .text = "is catching up with the other replicas after its start",

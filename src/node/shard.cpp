@@ -43,8 +43,8 @@ void tell_refused(const security::AccessControl* access, const kv::KeyName& name
                   const kv::Failure& why) {
   const bool hidden = access->mode() != security::AuthMode::off;
   spdlog::warn(
-      "msg=\"a key of before its bucket was configured is kept aside until the bucket takes it\" "
-      "bucket={} key={:?} why={:?}",
+      "msg=\"a key written before its bucket was reconfigured is retained until the bucket accepts "
+      "it\" bucket={} key={:?} why={:?}",
       name.bucket, hidden ? "(hidden)" : name.key, why.detail);
 }
 
@@ -169,7 +169,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     if (view->leaves(parts_.self.node) || view->node(parts_.self.node) == nullptr)
-      problems.emplace_back("the node leaves the cluster");
+      problems.emplace_back("the node is leaving the cluster");
     if (std::string problem = gate->readiness_problem(); !problem.empty())
       problems.push_back(std::move(problem));
     return problems;

@@ -142,9 +142,9 @@ Result<Index> Core::propose(SharedBytes command) {
                  "a command of " + std::to_string(command.size()) + " bytes: at most " +
                      std::to_string(options_.command_bytes_max) + " are allowed"};
   if (transferee_ != no_node)
-    return Error{ErrorCode::busy, "leadership is being handed over: try again"};
+    return Error{ErrorCode::busy, "leadership is being transferred: try again"};
   if (pending_bytes_ > 0 && pending_bytes_ + command.size() > options_.pending_bytes_max)
-    return Error{ErrorCode::busy, "too many proposals wait for a majority: try again later"};
+    return Error{ErrorCode::busy, "too many proposals are waiting for a majority: try again later"};
   append(EntryKind::command, std::move(command));
   broadcast_append();
   return log_.last();
@@ -272,12 +272,12 @@ void Core::fail(std::string why) {
   role_ = Role::follower;
   leader_ = no_node;
   problem_ = "Raft stopped: " + std::move(why) +
-             ". Some node's disk has forgotten what it promised: " + options_.remedy + ".";
+             ". A node's disk has lost acknowledged Raft state: " + options_.remedy + ".";
 }
 
 Error Core::not_leader() const {
   const std::string who = leader_ == no_node ? "no leader is known, try again later"
-                                             : "ask node " + std::to_string(to_integer(leader_));
+                                             : "use node " + std::to_string(to_integer(leader_));
   return Error{ErrorCode::not_leader,
                std::string("this node does not lead ") + options_.title + ": " + who};
 }

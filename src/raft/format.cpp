@@ -13,14 +13,15 @@ constexpr std::uint8_t format_version = 1;
 constexpr std::uint64_t node_max = 0xffffffffu;
 
 Error damaged(const std::string& what) {
-  return Error{ErrorCode::corruption,
-               what + " in the Raft table is damaged: replace this node, the others have the log"};
+  return Error{
+      ErrorCode::corruption,
+      what + " in the Raft table is corrupt: replace this node; the other voters have the log"};
 }
 
 Error too_new(const std::string& what, unsigned version) {
   return Error{ErrorCode::unsupported, what + " in the Raft table has version " +
                                            std::to_string(version) +
-                                           ": start a build that knows it"};
+                                           ": start a build that supports it"};
 }
 
 Status check_version(Reader& reader, const std::string& what) {

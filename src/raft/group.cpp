@@ -234,7 +234,8 @@ Task<void> Group::Impl::send(Packet packet) {
 void Group::Impl::stop(const Error& error) { stopped_by = "Raft stopped: " + error.message; }
 
 Error Group::Impl::over() const {
-  if (closing) return {ErrorCode::connection_lost, "the node shuts down: the outcome is not known"};
+  if (closing)
+    return {ErrorCode::connection_lost, "the node is shutting down: the outcome is unknown"};
   return {ErrorCode::connection_lost, stopped_by.empty() ? core->problem() : stopped_by};
 }
 
@@ -284,7 +285,7 @@ GroupStatus Group::status() const {
     status.leader = no_node;
   }
   if (status.problem.empty() && impl_->core->disk_hangs())
-    status.problem = "the disk of the metadata does not finish a write: this node cannot lead";
+    status.problem = "a write to the metadata disk is stalled: this node cannot be the leader";
   if (status.problem.empty()) status.problem = impl_->not_compacted;
   return status;
 }
@@ -334,8 +335,9 @@ Task<Result<Index>> Group::read_barrier(Instant deadline) {
     }
   }
   if (impl.is_over()) co_return impl.over();
-  co_return Error{ErrorCode::timeout,
-                  "no leader of the metadata group confirmed the read in time: is a majority up?"};
+  co_return Error{
+      ErrorCode::timeout,
+      "no metadata leader confirmed the read in time: check that a majority of the voters is up"};
 }
 
 Task<Status> Group::change_members(Members members, Instant deadline) {
@@ -351,10 +353,11 @@ Task<Status> Group::change_members(Members members, Instant deadline) {
     if (log.configuration() == wanted && log.configuration_index() <= impl.core->commit())
       co_return Status();
     if (impl.core->role() != Role::leader)
-      co_return Error{ErrorCode::connection_lost,
-                      "leadership was lost while the members changed: see who they are and repeat"};
+      co_return Error{
+          ErrorCode::connection_lost,
+          "leadership was lost during the membership change: check the members and retry"};
     if (impl.clock.now() >= deadline)
-      co_return Error{ErrorCode::timeout, "the change of members goes on: no majority yet"};
+      co_return Error{ErrorCode::timeout, "the membership change is still waiting for a majority"};
     co_await impl.waiters.change(deadline);
   }
   co_return impl.over();
@@ -373,7 +376,8 @@ Task<Status> Group::transfer_leadership(NodeId to, Instant deadline) {
     co_await impl.waiters.change(deadline);
   }
   if (impl.is_over()) co_return impl.over();
-  co_return Error{ErrorCode::timeout, "nobody took over in time: is the other node up to date?"};
+  co_return Error{ErrorCode::timeout,
+                  "the leadership transfer timed out: check that the target node is up to date"};
 }
 
 }  // namespace ouro::raft

@@ -24,11 +24,10 @@ Result<Index> Core::change_members(const Members& members) {
   if (const Status sound = check_members(members); !sound) return sound.error();
   const Configuration& now = log_.configuration();
   if (now.is_joint() || log_.configuration_index() > hard_.commit)
-    return Error{ErrorCode::busy, "another change of the members is under way: wait for its end"};
-  if (log_.term(hard_.commit) != hard_.term)
     return Error{ErrorCode::busy,
-                 "the leader is new and does not know yet what is committed: try "
-                 "again"};
+                 "another membership change is in progress: wait for it to finish"};
+  if (log_.term(hard_.commit) != hard_.term)
+    return Error{ErrorCode::busy, "the new leader has not committed an entry yet: try again"};
   Configuration next{members.voters, {}, members.learners};
   if (next == now) return log_.configuration_index();
   if (next.voters != now.voters) next.outgoing = now.voters;
@@ -72,8 +71,8 @@ Status Core::transfer(NodeId to) {
   if (role_ != Role::leader) return not_leader();
   const auto& voters = log_.configuration().voters;
   if (std::find(voters.begin(), voters.end(), to) == voters.end())
-    return Error{ErrorCode::invalid_argument,
-                 "node " + std::to_string(to_integer(to)) + " is no voter: it cannot lead"};
+    return Error{ErrorCode::invalid_argument, "node " + std::to_string(to_integer(to)) +
+                                                  " is not a voter and cannot become the leader"};
   if (to == options_.self) return {};
   transferee_ = to;
   transfer_elapsed_ = 0;

@@ -37,9 +37,10 @@ Survey survey_of(const HardState& hard, const Log& log) {
 Status check_forced(const ForcedMembers& forced, const HardState& hard, const Log& log) {
   if (const Status sound = check_members({{forced.self}, forced.others}); !sound) return sound;
   if (!log.configuration().is_member(forced.self))
-    return Error{ErrorCode::invalid_argument,
-                 "node " + std::to_string(to_integer(forced.self)) +
-                     " is no member of the group in its own log: choose another survivor"};
+    return Error{
+        ErrorCode::invalid_argument,
+        "node " + std::to_string(to_integer(forced.self)) +
+            " is not a member of the group according to its own log: choose another survivor"};
   if (forced.group == 0 || forced.group == hard.group)
     return Error{ErrorCode::invalid_argument, "the new group needs an id of its own"};
   return {};
@@ -81,7 +82,7 @@ Status forget_log(engine::Db& db, engine::TableId table, GroupId group) {
   if (!known && known.error().code != ErrorCode::not_found) return known.error();
   if (group == 0 || (known && known->group == group))
     return Error{ErrorCode::invalid_argument,
-                 "this node's log may be given up only for that of a new group"};
+                 "this node's log may be discarded only for that of a new group"};
   HardState waiting;
   waiting.group = group;
   waiting.forgot = group;  // it may have been alone when the log began, and would lead by that

@@ -13,8 +13,8 @@ namespace {
 
 Error broken(const std::string& what) {
   return Error{ErrorCode::corruption,
-               "the Raft table contradicts itself: " + what +
-                   ". What this node has promised is not known any more: replace it by a new node"};
+               "the Raft table is inconsistent: " + what +
+                   ". This node's Raft state is lost: replace it with a new node"};
 }
 
 // What no Ready leaves behind.
@@ -75,7 +75,7 @@ Status Storage::read_entries(Stored& stored) {
   Term term = 0;
   for (entries->seek_to_first(); entries->valid(); entries->next()) {
     const auto index = entry_index(entries->key());
-    if (!index) return broken("it has a key that is none of Raft's");
+    if (!index) return broken("it has an unknown key");
     if (!stored.entries.empty() && *index != stored.entries.back().index + 1)
       return broken("entries between " + std::to_string(stored.entries.back().index) + " and " +
                     std::to_string(*index) + " are missing");

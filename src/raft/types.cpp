@@ -43,7 +43,7 @@ Status check_members(const Members& members) {
     return Error{ErrorCode::invalid_argument,
                  "list the members of a Raft group in ascending order"};
   std::sort(all.begin(), all.end());
-  if (all.front() == no_node) return Error{ErrorCode::invalid_argument, "0 is no node's id"};
+  if (all.front() == no_node) return Error{ErrorCode::invalid_argument, "0 is not a valid node id"};
   if (std::adjacent_find(all.begin(), all.end()) != all.end())
     return Error{ErrorCode::invalid_argument, "a member of a Raft group is listed twice"};
   return {};

@@ -62,13 +62,13 @@ TEST_CASE("a silent node is first told, and after ten minutes to be replaced") {
   Situation now = healthy();
   now.arcs = {256, 100, 156, 0};
   now.nodes[1].silent_for = 9min;
-  CHECK(said(now, "node_down").text.starts_with("n2 does not answer, since 9 min"));
+  CHECK(said(now, "node_down").text.starts_with("n2 has been unreachable for 9 min"));
   now.nodes[1].silent_for = 10min;
   CHECK(said(now, "node_down").text.empty());
   CHECK(said(now, "node_silent").fix == "ouro cluster replace n2 --with NEW_NODE");
   const Verdict verdict = judge(now, advise(now));
   CHECK(verdict.status == "degraded");
-  CHECK(verdict.sentence == "156 of 256 arcs miss a replica; reads and writes go on.");
+  CHECK(verdict.sentence == "156 of 256 arcs are missing a replica; reads and writes continue.");
 }
 
 TEST_CASE("arcs without a majority are what one hears of first") {
@@ -137,7 +137,7 @@ TEST_CASE("a plan that nobody committed is told until it runs") {
 TEST_CASE("a node with more than its share is told, but not while shares move") {
   Situation now = healthy();
   now.nodes[0].load = 1.3;
-  CHECK(said(now, "unbalanced").text == "n1 has 130 % of the arcs that its weight asks for");
+  CHECK(said(now, "unbalanced").text == "n1 has 130 % of the arcs expected for its weight");
   now.changing = true;
   CHECK(said(now, "unbalanced").text.empty());
 }

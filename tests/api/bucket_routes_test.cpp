@@ -101,7 +101,7 @@ TEST_CASE("a node that does not answer may have keys of a bucket that was config
     CAPTURE(body);
     const HttpResponse refused = bench.ask(HttpMethod::put, "/v1/buckets/users", body);
     CHECK(refused.status == 409);
-    CHECK(refused.body.view().find("do not answer (n3)") != std::string_view::npos);
+    CHECK(refused.body.view().find("unreachable nodes (n3)") != std::string_view::npos);
     CHECK_FALSE(bench.administration.asked);
   }
   // Other quorums lose nothing, and miss no write that two nodes have acknowledged.
@@ -177,8 +177,9 @@ TEST_CASE("a bucket with more replicas than there are nodes is taken and says so
   REQUIRE(cluster::apply(*bench.administration.now, {set, {}}).has_value());
   const auto bucket = bench.json("/v1/buckets/users");
   REQUIRE(bucket["warnings"].size() == 1);
-  CHECK(bucket["warnings"][0] ==
-        "n is 5, but there are 3 nodes: keys have no more replicas than that until others join");
+  CHECK(
+      bucket["warnings"][0] ==
+      "n is 5, but there are 3 nodes: keys have at most that many replicas until more nodes join");
   CHECK(bench.json("/v1/buckets")["buckets"][0]["warnings"] == bucket["warnings"]);
   CHECK_FALSE(bench.json("/v1/buckets/others").contains("warnings"));
   CHECK(bench.ask(HttpMethod::put, "/v1/buckets/users", bucket.dump()).status == 200);
@@ -212,7 +213,7 @@ TEST_CASE("a body that is wrong configures nothing") {
 TEST_CASE("a misspelt property is told with those that there are") {
   Bench bench;
   const HttpResponse response = bench.ask(HttpMethod::put, "/v1/buckets/users", R"({"tll":60})");
-  CHECK(response.body.view().find("\\\"tll\\\" here: there are ") != std::string_view::npos);
+  CHECK(response.body.view().find("\\\"tll\\\"; valid fields: ") != std::string_view::npos);
   CHECK(response.body.view().find("ttl") != std::string_view::npos);
 }
 

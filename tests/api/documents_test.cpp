@@ -143,7 +143,7 @@ TEST_CASE("a slow node delays nobody for more than half a second, and is named")
   const json all = nodes.ask("work", NodeDocuments::peer_time + 1ms);
   CHECK(all["all"] == 4);
   CHECK(all["nodes"][2] ==
-        json::parse(R"({"node":"n3","stale":true,"error":"no answer in time"})"));
+        json::parse(R"({"node":"n3","stale":true,"error":"no response in time"})"));
 }
 
 TEST_CASE("a node that is gone is not waited for") {

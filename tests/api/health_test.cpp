@@ -19,7 +19,7 @@ TEST_CASE("an event loop that stands still for half a minute is no life") {
   signs.silent_loops[1] = 31;
   CHECK_FALSE(is_well(liveness_checks(signs)));
   CHECK(health_text(liveness_checks(signs)) ==
-        "[-]loops failed: event loop 1 has stood still for 31 s\nfailed\n");
+        "[-]loops failed: event loop 1 has been stalled for 31 s\nfailed\n");
 }
 
 TEST_CASE("a node without its disk, without a cluster or on its way out lives, but is not ready") {

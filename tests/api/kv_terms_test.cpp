@@ -47,7 +47,7 @@ TEST_CASE("strict counts primaries, and wants a majority of them") {
   CHECK(*strict->pw == 2);
   CHECK(*read_terms({{"r", "3"}, {"consistency", "strict"}}, three)->pr == 2);
   CHECK(code_of({{"r", "1"}, {"consistency", "strict"}})
-            .find("consistency=strict needs a majority") == 0);
+            .find("consistency=strict requires a majority") == 0);
 }
 
 TEST_CASE("a write may say how durable it must be, and who may stand in") {

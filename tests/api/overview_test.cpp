@@ -87,7 +87,7 @@ TEST_CASE("a dead node leaves its arcs with a quorum, and is named with how long
   CHECK(seen["health"]["status"] == "degraded");
   CHECK(seen["nodes"][1]["state"] == "dead");
   CHECK(seen["advice"][0]["text"] ==
-        "n2 does not answer, since 40 s: others keep its writes for it");
+        "n2 has been unreachable for 40 s: other nodes store its writes as hints");
 }
 
 TEST_CASE("without a majority of an arc's replicas the cluster is critical") {

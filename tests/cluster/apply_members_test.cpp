@@ -36,7 +36,7 @@ TEST_CASE("a cluster is not founded from what does not fit") {
         std::string::npos);
   CHECK(refusal([](Founding& f) { f.founders[1].seat.weight = 0; }).find("weight is 0") !=
         std::string::npos);
-  CHECK(refusal([](Founding& f) { f.founders[1].id = NodeId{}; }).find("id out of") !=
+  CHECK(refusal([](Founding& f) { f.founders[1].id = NodeId{}; }).find("id outside the range") !=
         std::string::npos);
   CHECK(refusal([](Founding& f) { f.defaults.n = 8; }).find("n is 8") != std::string::npos);
 }
@@ -235,7 +235,7 @@ TEST_CASE("the audit keeps the newest thousand changes") {
   }
   CHECK(state.audit.size() == 1000);
   CHECK(state.audit.back().epoch == state.epoch);
-  CHECK(state.audit.back().what == "n1 (node 1) began run 1102 at 10.0.0.1:7170");
+  CHECK(state.audit.back().what == "n1 (node 1) started boot 1102 at 10.0.0.1:7170");
   CHECK(problems(state).empty());
 }
 

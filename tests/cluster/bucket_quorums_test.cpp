@@ -50,7 +50,7 @@ TEST_CASE("a quorum that is too large already blocks no plan, and blames no node
   done(state, join(9, "n9"));
   const std::string warnings = warnings_of(state);
   CHECK(warnings.find("bucket ledger has w=3") != std::string::npos);
-  CHECK(warnings.find("do not answer") == std::string::npos);
+  CHECK(warnings.find("are unreachable") == std::string::npos);
 }
 
 TEST_CASE("quorums that need a node that is down are found") {

@@ -118,8 +118,8 @@ TEST_CASE("a plan says which quorums survive") {
   CHECK(one_away.quorums[0].writes_during == 0);
   const TopologyPlan two_away = planned(state, PlanKnowledge{{}, {NodeId(2), NodeId(3)}});
   CHECK(two_away.quorums[0].writes_before == -1);
-  CHECK(warns(two_away, "fail already"));
-  CHECK(warns(two_away, "so many of their owners do not answer"));
+  CHECK(warns(two_away, "already fail"));
+  CHECK(warns(two_away, "too many of their owners are unreachable"));
 }
 
 TEST_CASE("one node that is away holds up a change where a bucket is read from one replica") {
@@ -146,12 +146,12 @@ TEST_CASE("a plan says when there are too few arcs to share them out evenly") {
 TEST_CASE("a plan warns of short lists, of one zone for all, and of nodes that are away") {
   State state = founded(3);
   done(state, StageLeave{NodeId(3)});
-  CHECK(warns(planned(state), "2 replicas only"));
+  CHECK(warns(planned(state), "a replica count of only 2"));
   done(state, Unstage{NodeId(3)});
 
   done(state, join(9, "n9"));
-  CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(4)}}), "is to join"));
-  CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(1)}}), "n1 (node 1) does not answer"));
+  CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(4)}}), "is staged to join"));
+  CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(1)}}), "n1 (node 1) is unreachable"));
   CHECK_FALSE(warns(planned(state), "zone"));
 
   // n4 has another zone and no arc of its own.

@@ -53,8 +53,7 @@ TEST_CASE("every changed, missing or added character is noticed") {
 TEST_CASE("who sends a damaged token is told what to do") {
   const Result<DotSet> read = decode_context("AAAA", key_hash);
   REQUIRE_FALSE(read);
-  CHECK(read.error().message ==
-        "the context is damaged: send it exactly as an earlier answer gave it");
+  CHECK(read.error().message == "the context is malformed: send it exactly as it was returned");
 }
 
 TEST_CASE("a token that is too long is refused unread") {

@@ -69,12 +69,13 @@ TEST_CASE("who is there and may tell later is asked again, whatever the others t
   busy.silent(n3, slow);
   const Status waits = busy.enough();
   REQUIRE_FALSE(waits);
-  CHECK(waits.error().message == "asks again, for it may have what no other has: n3 (no answer)");
+  CHECK(waits.error().message ==
+        "retrying a node that may hold the only copy of some writes: n3 (no answer)");
 
   OldOwners few = owners(state, dead({n1, n2}));
   few.silent(n3, slow);
   REQUIRE_FALSE(few.enough());
-  CHECK(few.enough().error().message.starts_with("waits for 1 of n1 (it looks dead), n2"));
+  CHECK(few.enough().error().message.starts_with("waiting for 1 of n1 (it is marked down), n2"));
 }
 
 TEST_CASE("who had the arc itself need not be asked for it") {
@@ -102,8 +103,9 @@ TEST_CASE("all are needed where one replica acknowledges writes, until they are 
   const Status waits = all.enough();
   REQUIRE_FALSE(waits);
   CHECK(waits.error().message ==
-        "waits for n3 (it looks dead): acknowledged writes may be on 1 of 3 replicas alone. Bring "
-        "it back, or give it up for good: ouro cluster lost n3");
+        "waiting for n3 (it is marked down): acknowledged writes may exist on only 1 of 3 "
+        "replicas. Bring "
+        "it back, or declare it lost: ouro cluster lost n3");
 
   done(state, cluster::ForgetLost{{n3}, true});
   OldOwners left = owners(state, dead({n3}));
@@ -121,10 +123,11 @@ TEST_CASE("where some of several would do it says how many") {
   few.failed(n2, damaged);
   const Status waits = few.enough();
   REQUIRE_FALSE(waits);
-  CHECK(waits.error().message ==
-        "waits for 1 of n3 (it looks dead), n2 (a block is damaged): acknowledged writes may be on "
-        "2 of 3 replicas alone. Bring them back, or give them up for good: ouro cluster lost n3 "
-        "n2");
+  CHECK(
+      waits.error().message ==
+      "waiting for 1 of n3 (it is marked down), n2 (a block is damaged): acknowledged writes may "
+      "exist on only 2 of 3 replicas. Bring them back, or declare them lost: ouro cluster lost n3 "
+      "n2");
 }
 
 }  // namespace

@@ -181,7 +181,7 @@ TEST_CASE("a stranger that asks twice is cut off") {
   std::string answer;
   loop.run(say(two.port, stranger_hello() + request_of("1") + request_of("2", 2), answer));
   CHECK(holding.held.size() <= 1);
-  CHECK(two.transport.last_accept_failure().find("twice") != std::string::npos);
+  CHECK(two.transport.last_accept_failure().find("a second request") != std::string::npos);
   holding.answer_all_backwards();
 }
 
@@ -199,7 +199,7 @@ TEST_CASE("a stranger is shown out after its answer, and after a while without o
   answer.clear();
   loop.run(say(two.port, stranger_hello(), answer));
   CHECK(answer.size() == hello_size);
-  CHECK(two.transport.last_accept_failure().find("too long") != std::string::npos);
+  CHECK(two.transport.last_accept_failure().find("non-member timed out") != std::string::npos);
 }
 
 TEST_CASE("a stranger is turned away from other lanes than control") {
@@ -264,7 +264,7 @@ TEST_CASE("who is not in the list of addresses is told so, and comes in once it 
   const Result<Message> refused = ask(loop, one, two_id);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == ErrorCode::unreachable);
-  CHECK(refused.error().message.find("does not know it as a member") != std::string::npos);
+  CHECK(refused.error().message.find("does not know this node as a member") != std::string::npos);
   CHECK_FALSE(one.transport.reachable(two_id));
   CHECK_FALSE(one.transport.was_lost(two_id));
   two.transport.set_addresses({one.address()});
@@ -317,7 +317,7 @@ TEST_CASE("somebody else behind a peer's address shows in the state of its link"
   TestNode two(loop, two_id);
   one.transport.set_addresses({PeerAddress{three_id, "127.0.0.1", two.port}});
   loop.run_until([&] { return !one.transport.links()[0].last_failure.empty(); });
-  CHECK(one.transport.links()[0].last_failure.find("node 2 answers where node 3") == 0);
+  CHECK(one.transport.links()[0].last_failure.find("node 2 responded where node 3") == 0);
   CHECK_FALSE(one.transport.reachable(three_id));
 }
 

@@ -131,7 +131,7 @@ TEST_CASE("stalled handshakes are closed oldest first and do not lock a member o
   for (int i = 0; i < 6; ++i)
     stalled.emplace_back(loop.context).connect({asio::ip::address_v4::loopback(), two.node.port});
   CHECK(one.call(two).has_value());
-  CHECK(two.node.transport.last_accept_failure() == "too many handshakes are under way");
+  CHECK(two.node.transport.last_accept_failure() == "too many handshakes are in progress");
 }
 
 }  // namespace

@@ -263,7 +263,7 @@ TEST_CASE("a node that answers at another's address is not believed") {
   const Result<Message> reply = ask(loop, one, NodeId(3), message_of("x"));
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == ErrorCode::unreachable);
-  CHECK(reply.error().message.find("node 2 answers where node 3 was expected") !=
+  CHECK(reply.error().message.find("node 2 responded where node 3 was expected") !=
         std::string::npos);
 }
 

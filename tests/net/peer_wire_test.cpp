@@ -128,7 +128,7 @@ TEST_CASE("damaged bytes close the connection, are counted, and are never served
     CHECK(closed);
     CHECK(node.transport.counters().frames_damaged.value() == 1);
     CHECK(node.transport.counters().requests_served.value() == 0);
-    CHECK(node.transport.last_accept_failure().find("damaged") != std::string::npos);
+    CHECK(node.transport.last_accept_failure().find("corrupt") != std::string::npos);
   }
 }
 
@@ -293,7 +293,7 @@ TEST_CASE("a peer that says nothing is given up long before the deadline") {
   loop.run_until([&] { return answer.has_value(); });
   REQUIRE_FALSE(*answer);
   CHECK(answer->error().code == ErrorCode::connection_lost);
-  CHECK(answer->error().message.find("nothing heard") != std::string::npos);
+  CHECK(answer->error().message.find("nothing received") != std::string::npos);
   CHECK_FALSE(node.transport.reachable(NodeId(2)));
 }
 
@@ -315,7 +315,7 @@ TEST_CASE("in a large cluster too a peer that says nothing is given up soon afte
   loop.run(stay_silent(listener, closed));
   loop.run_until([&] { return answer.has_value(); });
   REQUIRE_FALSE(*answer);
-  CHECK(answer->error().message.find("nothing heard") != std::string::npos);
+  CHECK(answer->error().message.find("nothing received") != std::string::npos);
   CHECK(node.clock.now() - began < idle_heartbeat);
 }
 

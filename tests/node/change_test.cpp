@@ -190,7 +190,7 @@ TEST_CASE("a change that waits for a dead node says for whom, and what ends it")
   const std::vector<cluster::IncomingArc> incoming = c.incoming(machine);
   REQUIRE_FALSE(incoming.empty());
   for (const cluster::IncomingArc& arc : incoming) {
-    CHECK(arc.problem.starts_with("waits for n3 (it looks dead)"));
+    CHECK(arc.problem.starts_with("waiting for n3 (it is marked down)"));
     CHECK(arc.problem.ends_with("ouro cluster lost n3"));
   }
   REQUIRE(c.cluster.carry_out(n1, cluster::ForgetLost{{n3}, true}, 5s).has_value());
@@ -353,7 +353,7 @@ TEST_CASE("a node that kept its metadata and lost its data is refused") {
   for (const std::string& name : *files) REQUIRE(disk.remove("/data0/data/" + name).has_value());
   c.cluster.start(n3);
   REQUIRE(c.cluster.wait(20s, [&] { return c.cluster.failure(n3).has_value(); }));
-  CHECK(c.cluster.failure(n3)->message.find("empty, though this node has run before") !=
+  CHECK(c.cluster.failure(n3)->message.find("empty, although this node has run before") !=
         std::string::npos);
 }
 

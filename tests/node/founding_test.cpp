@@ -280,7 +280,7 @@ TEST_CASE("a copy of the only voter stops before it serves, and stays stopped", 
   cluster.scheduler().run_for(1s);
   for (int start = 0; start < 3; ++start) {
     cluster.start(copy);
-    CHECK(stops_with(cluster, copy, "runs already"));
+    CHECK(stops_with(cluster, copy, "is already running"));
     kill_all(cluster);
   }
 }

@@ -235,7 +235,7 @@ TEST_CASE("who must know of every key is told that a replica which is there cann
   request.partial = request.kept = true;
   const kv::Outcome<kv::Listing> listing = lists.run(lists.cluster.list(n1, request, 10s));
   REQUIRE_FALSE(listing.has_value());
-  CHECK(listing.error().detail.find("n2 did not answer") != std::string::npos);
+  CHECK(listing.error().detail.find("n2 did not respond") != std::string::npos);
   // Who is away is made do without.
   lists.cluster.kill(n2);
   lists.cluster.scheduler().run_for(5s);

@@ -161,7 +161,7 @@ TEST_CASE(
   t.pass(3s);
   const HttpResponse partly = t.post(n1, "/v1/anti-entropy/pause");
   CHECK(partly.status == 503);
-  CHECK(partly.body.view().find("not done by n3") != std::string_view::npos);
+  CHECK(partly.body.view().find("not completed on n3") != std::string_view::npos);
   CHECK(t.status(n1).paused);
   CHECK(t.status(n2).paused);
   t.cluster.start(n3);

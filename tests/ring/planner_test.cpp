@@ -192,16 +192,16 @@ TEST_CASE("a request that makes no sense is refused with a reason") {
     CHECK(plan.error().code == ErrorCode::invalid_argument);
     return plan.error().message;
   };
-  CHECK(message(first(64, {})) == "ring plan: no members are left to own anything");
+  CHECK(message(first(64, {})) == "ring plan: no members would remain to own arcs");
   CHECK(message(first(4, equal_members(5))) ==
         "ring plan: 5 members for 4 arcs: double the arcs first");
   CHECK(message(first(48, equal_members(3))) ==
-        "ring plan: 48 arcs: it takes a power of two up to 65536");
-  CHECK(message(first(64, equal_members(3), 0)) == "ring plan: n is 0, it takes 1 to 16");
+        "ring plan: 48 arcs: the count must be a power of two up to 65536");
+  CHECK(message(first(64, equal_members(3), 0)) == "ring plan: n is 0; it must be 1 to 16");
   CHECK(message(first(64, {{NodeId{1}, "", 0}})) ==
-        "ring plan: the weight of node 1 is 0, it takes 1 to 1000000");
+        "ring plan: the weight of node 1 is 0; it must be 1 to 1000000");
   CHECK(message(first(64, {{NodeId{1}, "", 1}, {NodeId{1}, "", 1}})) ==
-        "ring plan: a member is named twice");
+        "ring plan: a member is listed twice");
 }
 
 }  // namespace

@@ -26,12 +26,13 @@ TEST_CASE("an answer is believed from the node that was dialled only") {
     return check_answer(own, answer, NodeId{2}, PeerLane::control);
   };
   CHECK(check(hello(7, 2)));
-  CHECK(check(hello(7, 3)).error().message.find("node 3 answers where node 2") == 0);
+  CHECK(check(hello(7, 3)).error().message.find("node 3 responded where node 2") == 0);
   CHECK(check(hello(8, 2)).error().message.find("belongs to cluster 0000000000000008") !=
         std::string::npos);
   CHECK_FALSE(check(hello(7, 2, PeerLane::bulk)));
-  CHECK(check(refusal({7, NodeId{2}, 1}, PeerLane::control)).error().message.find("not know it") !=
-        std::string::npos);
+  CHECK(check(refusal({7, NodeId{2}, 1}, PeerLane::control))
+            .error()
+            .message.find("not know this node") != std::string::npos);
 }
 
 TEST_CASE("a stranger takes anybody's answer but a refusal") {

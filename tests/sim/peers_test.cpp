@@ -131,7 +131,7 @@ TEST_CASE("a node of another cluster or another node behind an address is not be
   s.m2.start(two);
   s.m3.start(three, 99);
   s.m1.set_addresses({{three, "m2", 1}, {two, "m3", 1}});
-  CHECK(contains(s.m1.outcome(s.m1.call(three)), "node 12 answers where node 13 was expected"));
+  CHECK(contains(s.m1.outcome(s.m1.call(three)), "node 12 responded where node 13 was expected"));
   CHECK(contains(s.m1.outcome(s.m1.call(two)), "belongs to cluster 0000000000000063"));
   s.scheduler.run_for(5s);
   CHECK_FALSE(s.m1.loop(PeerLane::foreground).peers().reachable(two));
@@ -148,7 +148,7 @@ TEST_CASE("a machine may come back as another node") {
   s.m2.boot();
   s.m2.start(three);
   s.scheduler.run_for(3s);
-  CHECK(contains(s.m1.outcome(s.m1.call(two)), "node 13 answers where node 12"));
+  CHECK(contains(s.m1.outcome(s.m1.call(two)), "node 13 responded where node 12"));
   s.m1.set_addresses({{three, "m2", 1}});
   CHECK(s.m1.outcome(s.m1.call(three)) == "m2 data to 11");
 }
@@ -185,7 +185,7 @@ TEST_CASE("a removed peer is cut off, told so, and let in when it is back in the
   s.m2.set_addresses({{three, "m3", 1}});
   CHECK(contains(s.m1.outcome(cut), "connection_lost"));
   s.scheduler.run_for(3s);
-  CHECK(contains(s.m1.outcome(s.m1.call(two)), "does not know it as a member"));
+  CHECK(contains(s.m1.outcome(s.m1.call(two)), "does not know this node as a member"));
   CHECK_FALSE(s.m1.loop(PeerLane::control).peers().reachable(two));
   s.m2.data->work = 0s;
   s.m2.set_addresses({{one, "m1", 1}});

@@ -56,8 +56,8 @@ Checked<cluster::Grant> read_grant(nlohmann::json object) {
     if (const std::optional<cluster::Verb> verb = cluster::verb_named(name))
       grant.verbs.add(*verb);
     else
-      reader.fail("there is no verb \"" + name.substr(0, cluster::AccessLimits::name_bytes) +
-                  "\": there are " + cluster::verbs_text(cluster::all_verbs()));
+      reader.fail("unknown verb \"" + name.substr(0, cluster::AccessLimits::name_bytes) +
+                  "\"; valid verbs: " + cluster::verbs_text(cluster::all_verbs()));
   }
   if (auto problem = reader.problem()) return *std::move(problem);
   return grant;

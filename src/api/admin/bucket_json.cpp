@@ -147,7 +147,7 @@ void add_warnings(Json& object, const cluster::State& state, const BucketPropert
   const std::string there = nodes == 1 ? "is 1 node" : "are " + std::to_string(nodes) + " nodes";
   object["warnings"] =
       Json::array({"n is " + std::to_string(properties.n) + ", but there " + there +
-                   ": keys have no more replicas than that until others join"});
+                   ": keys have at most that many replicas until more nodes join"});
 }
 
 /// All that is told of a bucket besides its name; of the defaults, without one.

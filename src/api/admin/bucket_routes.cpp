@@ -82,16 +82,16 @@ std::vector<std::string> silent_nodes(const Services& with) {
 Error may_have_keys(const std::string& bucket, const std::vector<std::string>& silent) {
   std::string names;
   for (const std::string& name : silent) names += (names.empty() ? "" : ", ") + name;
-  return {ErrorCode::busy,
-          "nodes that do not answer (" + names + ") may have keys of " + bucket +
-              " that nobody else knows of, and these would be lost: try again when all answer, or "
-              "declare lost who will not come back (ouro cluster lost NAME)"};
+  return {ErrorCode::busy, "unreachable nodes (" + names +
+                               ") may hold the only copies of keys in " + bucket +
+                               ", which would be lost: try again when all nodes are up, or declare "
+                               "lost those that will not return (ouro cluster lost NAME)"};
 }
 
 Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
-  return {ErrorCode::busy, "whether " + bucket +
-                               " has keys decides how it changes, and cannot be seen now: " +
-                               failure.detail + ". Try again"};
+  return {ErrorCode::busy, "cannot determine whether " + bucket +
+                               " has keys, which this change depends on: " + failure.detail +
+                               ". Try again"};
 }
 
 /// Whether the bucket has keys. Error busy if that cannot be found out: because somebody who is
@@ -273,7 +273,7 @@ Task<HttpResponse> put_bucket(Call call) {
 Task<HttpResponse> delete_bucket(Call call) {
   const std::optional<bool> keeps = keeps_properties(call.query);
   if (!keeps)
-    co_return problem_response(Problem(400, "bad_parameter", "keep can only be \"properties\""),
+    co_return problem_response(Problem(400, "bad_parameter", "keep must be \"properties\""),
                                call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
   if (is_strong_bucket(call.services, call.name.bucket))

@@ -22,7 +22,7 @@ NodeId node_named(JsonReader& reader, const State& state, const std::string& nam
   for (const auto& [id, member] : state.members) known += (known.empty() ? "" : ", ") + member.name;
   reader.fail(Problem(404, "unknown_node",
                       "there is no node named \"" + name.substr(0, 80) +
-                          "\" in this cluster; there are " + known.substr(0, 400)));
+                          "\" in this cluster; its nodes are " + known.substr(0, 400)));
   return NodeId{};
 }
 
@@ -98,7 +98,7 @@ Checked<CommandBody> parse_abort(std::string_view body, const State& state) {
   else if (state.change)
     abort.change = state.change->id;
   else
-    reader.fail(Problem(409, "no_change", "no change runs, so there is nothing to abort"));
+    reader.fail(Problem(409, "no_change", "no change is running, so there is nothing to abort"));
   if (auto problem = reader.problem()) return *std::move(problem);
   return CommandBody(abort);
 }
@@ -129,7 +129,8 @@ Checked<WhatIf> parse_what_if(std::string_view body, const State& state) {
   const bool changes = !question.leave.empty() || !question.join.empty();
   if (changes != question.down.empty())
     reader.fail(
-        "ask either what works with nodes \"down\", or what \"join\" and \"leave\" would move");
+        "specify either \"down\" to simulate failures, or \"join\" and \"leave\" to simulate a "
+        "topology change");
   if (auto problem = reader.problem()) return *std::move(problem);
   return question;
 }
@@ -140,7 +141,7 @@ Checked<std::optional<ring::Arc>> parse_arc(std::string_view body, std::uint32_t
   if (reader.has("arc")) {
     const std::uint64_t number = reader.number("arc");
     if (number >= arc_count)
-      reader.fail("there is no such arc: there are " + std::to_string(arc_count));
+      reader.fail("no such arc: the number of arcs is " + std::to_string(arc_count));
     arc = static_cast<ring::Arc>(number);
   }
   if (auto problem = reader.problem()) return *std::move(problem);

@@ -59,8 +59,8 @@ std::optional<Problem> check_lost(const Services& with, const cluster::State& st
     if (state.members.contains(node) && with.reachable(node))
       return Problem(409, "node_alive",
                      cluster::title(state, node) +
-                         " answers, so it is not lost: let it leave (ouro cluster leave). If it "
-                         "must never come back, stop it first");
+                         " is reachable and cannot be declared lost: remove it with ouro cluster "
+                         "leave, or stop it first if it must never return");
   return std::nullopt;
 }
 

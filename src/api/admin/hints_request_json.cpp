@@ -30,8 +30,8 @@ Checked<HintsRequest> parse_hints_request(std::string_view body, const cluster::
       request.timeout_ms = value.get<std::uint64_t>();
     } else {
       return bad_body("\"" + name.substr(0, 80) +
-                      "\" is not understood: there are \"target\", a node's name, and "
-                      "\"timeout_ms\", at most an hour");
+                      "\" is unknown or invalid: the fields are \"target\" (a node name) and "
+                      "\"timeout_ms\" (at most one hour)");
     }
   }
   return request;

@@ -40,7 +40,8 @@ Task<HttpResponse> sync_hints(Call call) {
   if (!request) co_return problem_response(request.error(), call.asked);
   if (!request->target)
     co_return problem_response(
-        Problem(400, "bad_body", "say whom to wait for: {\"target\":\"n3\"}"), call.asked);
+        Problem(400, "bad_body", "specify the node to wait for, such as {\"target\":\"n3\"}"),
+        call.asked);
   const Instant deadline = with.clock.now() + std::chrono::milliseconds(request->timeout_ms);
   const Status synced = co_await with.hints->sync(*request->target, deadline);
   if (synced) co_return json_response(call.asked, R"({"synced":true})");

@@ -14,7 +14,9 @@ using namespace std::chrono_literals;
 
 constexpr Duration report_time = 5s;
 
-Problem unavailable() { return Problem(404, "no_such_route", "this node has no anti-entropy"); }
+Problem unavailable() {
+  return Problem(404, "no_such_route", "anti-entropy is not available on this node");
+}
 
 Task<HttpResponse> pause(Call call, bool paused) {
   kv::RepairDesk* const repair = call.services.repair;

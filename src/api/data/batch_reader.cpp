@@ -55,7 +55,7 @@ class ItemReader {
     } else if (name == "meta_base64") {
       item_.fields.emplace_back(raw_meta_field, decoded(name, text));
       if (!is_well_formed_meta(item_.fields.back().second))
-        fail("\"meta_base64\" is not metadata as a get returns it");
+        fail("\"meta_base64\" is not valid metadata: send it as a get returned it");
     } else {
       read_other(name, std::move(text));
     }
@@ -72,7 +72,7 @@ class ItemReader {
   }
 
   BatchItem take() {
-    if (!named_) fail("an operation is an object with \"op\", \"bucket\" and \"key\"");
+    if (!named_) fail("an operation must be an object with \"op\", \"bucket\" and \"key\"");
     if (item_.method == HttpMethod::put && null_value_ && !has_value_)
       fail(R"(the value is null: send "" for an empty value, or delete the key)");
     named_ = has_value_ = null_value_ = false;
@@ -103,7 +103,7 @@ class ItemReader {
   std::string decoded(std::string_view name, const std::string& text) {
     Result<std::string> bytes = decode_base64(text, Base64::standard);
     if (bytes) return std::move(*bytes);
-    fail("\"" + std::string(name) + "\" is no base64: " + bytes.error().message);
+    fail("\"" + std::string(name) + "\" is not valid base64: " + bytes.error().message);
     return {};
   }
 
@@ -324,8 +324,8 @@ Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body) {
   const bool whole = Json::sax_parse(body.view(), &reader);
   if (reader.too_many())
     return Problem(413, "batch_too_large",
-                   "a batch has at most " + std::to_string(kv::batch_operations_max) +
-                       " operations: send several");
+                   "a batch may have at most " + std::to_string(kv::batch_operations_max) +
+                       " operations: split it");
   if (!whole || !reader.found())
     return Problem(400, "bad_body",
                    "the body must be {\"ops\":[{\"op\":\"get\",\"bucket\":...,\"key\":...}, ...]}");

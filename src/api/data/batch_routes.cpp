@@ -23,15 +23,15 @@ namespace {
 
 Problem too_large() {
   return Problem(413, "batch_too_large",
-                 "the values of a batch have at most " + std::to_string(kv::batch_size_max) +
-                     " bytes together: send several");
+                 "the values of a batch may total at most " + std::to_string(kv::batch_size_max) +
+                     " bytes: split it");
 }
 
 Problem answers_too_large() {
   Problem problem(
       503, "batch_full",
-      "the answers of this batch have " + std::to_string(batch_answers_max) +
-          " bytes by now, and this one was left out: get it by itself, or in another batch");
+      "the batch response has reached " + std::to_string(batch_answers_max) +
+          " bytes, so this result was omitted: get the key separately or in another batch");
   problem.retryable = true;
   return problem;
 }

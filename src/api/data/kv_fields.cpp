@@ -40,9 +40,9 @@ constexpr std::array known{
 
 Problem repeated(std::string_view name) {
   if (name == "Ouro-Context")
-    return Problem(400, "bad_context", "Ouro-Context is given twice: send the latest only");
+    return Problem(400, "bad_context", "Ouro-Context is given twice: send only the latest");
   if (name == "Content-Type")
-    return Problem(400, "bad_content_type", "a value has one Content-Type, not two");
+    return Problem(400, "bad_content_type", "Content-Type is given twice");
   return Problem(400, "repeated_field", std::string(name) + " is given twice");
 }
 
@@ -65,7 +65,8 @@ std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::s
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
   });
   if (key.empty())
-    return Problem(400, "bad_meta", "Ouro-Meta- wants a name behind it, such as Ouro-Meta-Author");
+    return Problem(400, "bad_meta",
+                   "Ouro-Meta- must be followed by a name, such as Ouro-Meta-Author");
   if (!is_meta_name(key))
     return Problem(400, "bad_meta",
                    "metadata name \"" + meta_name_in_header(key.substr(0, 80)) +
@@ -82,14 +83,14 @@ std::string_view unquoted(std::string_view text) {
 
 std::optional<Problem> problem_with_sizes(const KvFields& fields) {
   if (fields.content_type.size() > kv::content_type_size_max)
-    return Problem(400, "bad_content_type",
-                   "a Content-Type of at most " + std::to_string(kv::content_type_size_max) +
-                       " bytes can be kept with a value");
+    return Problem(
+        400, "bad_content_type",
+        "Content-Type may have at most " + std::to_string(kv::content_type_size_max) + " bytes");
   const std::string_view key = fields.idempotency_key;
   if (key.data() != nullptr && (key.empty() || key.size() > kv::idempotency_key_size_max))
-    return Problem(
-        400, "bad_idempotency_key",
-        "an Idempotency-Key has 1 to " + std::to_string(kv::idempotency_key_size_max) + " bytes");
+    return Problem(400, "bad_idempotency_key",
+                   "Idempotency-Key must have 1 to " +
+                       std::to_string(kv::idempotency_key_size_max) + " bytes");
   return std::nullopt;
 }
 

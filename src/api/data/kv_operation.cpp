@@ -63,7 +63,7 @@ Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
   if (fields.ttl.data() == nullptr) return std::optional<std::uint64_t>();
   if (const auto seconds = parse_ttl(fields.ttl)) return std::optional<std::uint64_t>(*seconds);
   return Problem(400, "bad_ttl",
-                 "Ouro-TTL is a number of seconds up to 100 years; 0: the value stays");
+                 "Ouro-TTL must be a number of seconds up to 100 years, or 0 for no expiry");
 }
 
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,

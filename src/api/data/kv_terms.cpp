@@ -22,7 +22,7 @@ std::optional<Problem> read_quorum(std::optional<unsigned>& quorum, const std::s
   const unsigned least = name.size() == 1 ? 1 : 0;  // no primaries need answer, but somebody must
   if (quorum && *quorum >= least && *quorum <= replicas) return std::nullopt;
   return bad_parameter(name + " must be a number from " + std::to_string(least) + " to " +
-                       std::to_string(replicas) + ", the replicas of this key");
+                       std::to_string(replicas) + ", the number of replicas of this key");
 }
 
 /// Sets the quorums that were not named.
@@ -36,8 +36,8 @@ std::optional<Problem> apply_consistency(KvTerms& terms, const std::string& valu
   else if (value != "quorum" && value != "strict")
     return bad_parameter("consistency must be one, quorum, all or strict");
   if (value == "strict" && (terms.r.value_or(count) < count || terms.w.value_or(count) < count))
-    return bad_parameter("consistency=strict needs a majority of the replicas, which is " +
-                         std::to_string(count) + " here: leave out r and w, or ask for more");
+    return bad_parameter("consistency=strict requires a majority of the replicas, which is " +
+                         std::to_string(count) + " here: omit r and w, or raise them");
   if (!terms.r) terms.r = count;
   if (!terms.w) terms.w = count;
   if (value != "strict") return std::nullopt;

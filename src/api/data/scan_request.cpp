@@ -28,7 +28,7 @@ std::optional<Problem> read_limit(const std::string& value, std::size_t& limit) 
 std::optional<Problem> read_sequence(const std::string& value, kv::ListOrder& order) {
   order = value == "key" ? kv::ListOrder::key : kv::ListOrder::token;
   if (value == "key" || value == "token") return std::nullopt;
-  return bad_parameter("order must be key or token; without it a list is in the order of its keys");
+  return bad_parameter("order must be key (the default) or token");
 }
 
 std::optional<Problem> read_one(const std::string& name, const std::string& value, kv::List& list) {

@@ -26,7 +26,7 @@ constexpr Duration try_again = std::chrono::milliseconds(100);
 Problem problem_with_list(const kv::Failure& failure) {
   Problem problem = problem_of(failure);
   if (failure.code == kv::FailureCode::quorum_not_met)
-    problem.detail += ". Ask with partial=1 for what there is, or again when they are back";
+    problem.detail += ". Use partial=1 to list the available keys, or retry when the nodes are up";
   return problem;
 }
 

@@ -80,16 +80,17 @@ void serve(HttpResponse& response, kv::FoundValue& value, const KvFields& fields
 HttpResponse unsatisfiable(std::size_t size, const Asked& asked) {
   const Problem problem(
       416, "range_not_satisfiable",
-      "the value has " + std::to_string(size) + " bytes: the range begins after them");
+      "the value has " + std::to_string(size) + " bytes: the range starts past its end");
   HttpResponse response = problem_response(problem, asked);
   response.set("Content-Range", "bytes */" + std::to_string(size));
   return response;
 }
 
 HttpResponse precondition_failed(const Asked& asked) {
-  return problem_response(Problem(412, "precondition_failed",
-                                  "the value is not the one that the request wants: read it anew"),
-                          asked);
+  return problem_response(
+      Problem(412, "precondition_failed",
+              "precondition failed: the current value does not match; read the key again"),
+      asked);
 }
 
 /// Last-Modified must not be later than Date (RFC 9110, 8.8.2.1).
@@ -178,7 +179,7 @@ HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Aske
         409, "siblings",
         "the key has " + std::to_string(found.values.size()) +
             " concurrent values: read them with Accept: application/json or multipart/mixed, then "
-            "PUT the merged value with the Ouro-Context of this answer");
+            "PUT the merged value with the Ouro-Context of this response");
     response = problem_response(problem, asked);
   }
   vary_by_accept(response);

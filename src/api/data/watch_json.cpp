@@ -32,8 +32,8 @@ std::string changes_events(const kv::Changes& changes) {
   }
   if (changes.resync)
     text += sse("resync", {{"detail",
-                            "some changes are not kept any more: list the bucket now, what changes "
-                            "from here on follows"}});
+                            "some changes are no longer retained: list the bucket to catch up; the "
+                            "stream continues with new changes"}});
   if (!changes.ended.empty()) text += sse("end", {{"detail", changes.ended}});
   return text;
 }

@@ -158,7 +158,7 @@ std::optional<Problem> AccessGate::recheck(const Caller& caller) {
   if (standing == security::Standing::grants_reduced)
     return Problem(403, "forbidden",
                    "user " + caller.principal()->user +
-                       " lost a grant during the request: send it again to have it checked anew");
+                       " lost a grant during the request: retry to have it authorized again");
   return problem_with_grants(caller.route());
 }
 

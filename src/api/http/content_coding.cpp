@@ -206,17 +206,19 @@ Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t
   const Outcome outcome =
       co_await run_all(std::move(stream), std::move(packed), out, size_max, hold);
   if (outcome == Outcome::no_memory) {
-    Problem problem(503, "overloaded", "too many compressed bodies arrive at once: try again");
+    Problem problem(503, "overloaded",
+                    "too many compressed request bodies are in progress: try again");
     problem.retryable = true;
     problem.retry_after = 1;
     co_return problem;
   }
   if (outcome == Outcome::bad)
-    co_return Problem(400, "bad_encoding", "the body is not what its Content-Encoding says");
+    co_return Problem(400, "bad_encoding", "the body cannot be decoded with its Content-Encoding");
   if (outcome == Outcome::too_large)
-    co_return Problem(413, "value_too_large",
-                      "the body becomes more than " + std::to_string(size_max) +
-                          " bytes when unpacked: send it without Content-Encoding, or in parts");
+    co_return Problem(
+        413, "value_too_large",
+        "the body exceeds " + std::to_string(size_max) +
+            " bytes when decompressed: send it without Content-Encoding, or in parts");
   co_return SharedBytes(std::move(out));
 }
 

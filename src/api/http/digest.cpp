@@ -56,7 +56,8 @@ struct Named {
 /// One "sha-256=:base64:" of a field; nothing for an algorithm that is not known here.
 Checked<std::optional<Named>> read_digest(std::string_view item) {
   const std::size_t equals = item.find('=');
-  if (equals == item.npos) return Problem(400, "bad_digest", "a digest looks like sha-256=:...:");
+  if (equals == item.npos)
+    return Problem(400, "bad_digest", "malformed digest: expected sha-256=:BASE64:");
   const EVP_MD* const algorithm = algorithm_named(item.substr(0, equals));
   if (algorithm == nullptr) return std::optional<Named>();
   std::string_view text = item.substr(equals + 1);
@@ -65,7 +66,8 @@ Checked<std::optional<Named>> read_digest(std::string_view item) {
   if (text.size() > 2 && text.front() == ':' && text.back() == ':')
     digest = decode_base64(text.substr(1, text.size() - 2), Base64::standard);
   if (!digest || digest->size() != static_cast<std::size_t>(EVP_MD_get_size(algorithm)))
-    return Problem(400, "bad_digest", "a digest is base64 between two colons: sha-256=:...:");
+    return Problem(400, "bad_digest",
+                   "malformed digest: expected base64 between two colons, as in sha-256=:BASE64:");
   return std::optional(Named{algorithm, *std::move(digest)});
 }
 
@@ -97,14 +99,13 @@ Task<Checked<std::string>> compare_digests(SharedBytes bytes, std::string_view f
     const Named& named = **read;
     const std::string digest = co_await hash(named.algorithm, bytes);
     if (digest != named.digest)
-      co_return Problem(
-          400, "digest_mismatch",
-          "the value that arrived is not the one that its digest names: send it again");
+      co_return Problem(400, "digest_mismatch",
+                        "the received value does not match its digest: send it again");
     compared = true;
     if (named.algorithm == algorithm_named("sha-256")) known = digest;
   }
   if (!compared)
-    co_return Problem(400, "bad_digest", "of all digests only sha-256 and sha-512 can be compared");
+    co_return Problem(400, "bad_digest", "unsupported digest algorithm: use sha-256 or sha-512");
   co_return known;
 }
 

@@ -39,9 +39,9 @@ Task<HttpResponse> Guard::wait_outside(HttpRequest& request) {
 
 HttpResponse Guard::turn_away() {
   door_.turn_away();
-  return behind_.refuse(503, "overloaded",
-                        "this node has more requests than it can answer in time; nothing was done, "
-                        "so try again in a moment, or ask another node");
+  return behind_.refuse(
+      503, "overloaded",
+      "this node is overloaded; nothing was done: retry shortly, or use another node");
 }
 
 Task<HttpResponse> Guard::inside(HttpRequest& request) {

@@ -12,7 +12,7 @@ constexpr double loop_silence_max = 30;  // seconds
 std::string loops_problem(const std::vector<double>& silent) {
   for (std::size_t i = 0; i < silent.size(); ++i)
     if (silent[i] > loop_silence_max)
-      return fmt::format("event loop {} has stood still for {:.0f} s", i, silent[i]);
+      return fmt::format("event loop {} has been stalled for {:.0f} s", i, silent[i]);
   return {};
 }
 
@@ -24,8 +24,7 @@ std::vector<HealthCheck> liveness_checks(const HealthSigns& signs) {
 
 std::vector<HealthCheck> readiness_checks(const HealthSigns& signs) {
   std::vector<HealthCheck> checks = liveness_checks(signs);
-  checks.push_back(
-      {"cluster", signs.knows_cluster ? "" : "it has not been let into a cluster yet"});
+  checks.push_back({"cluster", signs.knows_cluster ? "" : "it has not joined a cluster yet"});
   checks.push_back({"storage", signs.storage_problem, signs.storage_warning});
   checks.push_back({"service", signs.retreat});
   return checks;

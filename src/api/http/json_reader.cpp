@@ -31,7 +31,7 @@ bool JsonReader::is_text(const char* name, std::string_view text) {
 
 std::string JsonReader::text(const char* name) {
   if (has(name) && object_[name].is_string()) return object_[name].get<std::string>();
-  fail(std::string("\"") + name + "\" is missing or no string");
+  fail(std::string("\"") + name + "\" is missing or is not a string");
   return {};
 }
 
@@ -81,15 +81,14 @@ void JsonReader::fail(Problem problem) {
 /// ": there are a, b, c", by now all that was asked for.
 std::string JsonReader::members() const {
   std::string text;
-  for (const std::string& name : known_) text += (text.empty() ? ": there are " : ", ") + name;
+  for (const std::string& name : known_) text += (text.empty() ? "; valid fields: " : ", ") + name;
   return text;
 }
 
 std::optional<Problem> JsonReader::problem() {
   if (object_.is_object())
     for (const auto& [name, value] : object_.items())
-      if (!known_.contains(name))
-        fail("there is no member \"" + name.substr(0, 80) + "\" here" + members());
+      if (!known_.contains(name)) fail("unknown field \"" + name.substr(0, 80) + "\"" + members());
   return problem_;
 }
 

@@ -39,8 +39,8 @@ bool is_ours(std::string_view host, const cluster::View& view, std::span<const s
 
 Problem foreign_host(std::string_view host) {
   return Problem(421, "foreign_host",
-                 "this node does not go by the name " + std::string(host.substr(0, 80)) +
-                     ": start it with --http-name NAME if it should, or use its address");
+                 "this node does not accept the host name " + std::string(host.substr(0, 80)) +
+                     ": use its address, or start it with --http-name NAME");
 }
 
 /// The host and port of "http://host:port"; "null" and others come to themselves.
@@ -93,11 +93,10 @@ std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::
   const bool from_elsewhere =
       !own_page && (!origin.empty() || site == "cross-site" || site == "same-site");
   if (!from_elsewhere || is_visit(head)) return std::nullopt;
-  return Problem(
-      403, "foreign_origin",
-      "pages of other origins may not use this node: send the request from a program, or "
-      "from a page of this node; if the dashboard is behind a proxy, start the node with "
-      "--http-name and the host name that the browser shows");
+  return Problem(403, "foreign_origin",
+                 "cross-origin requests are not allowed: send the request from a program or from a "
+                 "page served by this node; if the dashboard is behind a proxy, start the node "
+                 "with --http-name and the host name that the browser shows");
 }
 
 }  // namespace ouro::api

@@ -24,10 +24,9 @@ HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
   Admission admission = inner_.admit(head);
   if (!closed_ || only_asks(head) || admission.refusal.status == 401) return admission;
   admission = Admission();
-  admission.refusal =
-      inner_.refuse(403, "read_only",
-                    "this node is read_only (ouro node config): clients look here, and change "
-                    "things through another member");
+  admission.refusal = inner_.refuse(
+      403, "read_only",
+      "this node is read_only (see ouro node config): send changes to another member");
   return admission;
 }
 

@@ -43,8 +43,8 @@ std::string nearby(std::string_view path) {
 
 Problem no_such_route(std::string_view path) {
   return Problem(404, "no_such_route",
-                 "there is nothing at " + shown(path) + "; there is " + nearby(path) +
-                     ", and /openapi.json tells all");
+                 "no route matches " + shown(path) + "; try " + nearby(path) +
+                     ", or see /openapi.json for all routes");
 }
 
 std::string_view name_of(HttpMethod method) {
@@ -112,7 +112,8 @@ Problem method_not_allowed(std::string_view target) {
   for (const Route& route : routes())
     if (match(route, path) && is_selected(route, target))
       methods.append(methods.empty() ? "" : ", ").append(name_of(route.method));
-  Problem problem(405, "method_not_allowed", shown(path) + " has the methods " + methods + " only");
+  Problem problem(405, "method_not_allowed",
+                  shown(path) + " supports the methods " + methods + " only");
   problem.allow = std::move(methods);
   return problem;
 }
@@ -127,13 +128,14 @@ std::optional<Problem> problem_with_bucket(const std::string& bucket) {
       std::ranges::all_of(bucket, is_bucket_character))
     return std::nullopt;
   return Problem(400, "bad_bucket",
-                 "a bucket's name has 1 to " + std::to_string(kv::bucket_size_max) +
+                 "a bucket name must have 1 to " + std::to_string(kv::bucket_size_max) +
                      " letters, digits, '.', '_' and '-'");
 }
 
 std::optional<Problem> problem_with_key(const std::string& key) {
   if (key.empty())
-    return Problem(400, "key_missing", "the key is missing: it is everything after the bucket's /");
+    return Problem(400, "key_missing",
+                   "the key is missing: put it after the bucket name and a slash");
   if (key.size() <= kv::key_size_max) return std::nullopt;
   return Problem(414, "key_too_long",
                  "the key has " + std::to_string(key.size()) + " bytes: at most " +
@@ -148,7 +150,7 @@ Checked<std::optional<std::string>> take_query_key(const Match& match, Query& qu
   if (found == query.end() || !match.route->path.ends_with("{key}"))
     return std::optional<std::string>();
   if (!match.key.empty() || std::ranges::count_if(query, is_key) > 1)
-    return bad_parameter("the key is given twice: name it either in the path or with key=");
+    return bad_parameter("the key is given twice: specify it either in the path or with key=");
   std::optional<std::string> key = std::move(found->second);
   query.erase(found);
   return key;
@@ -184,8 +186,8 @@ std::optional<Problem> problem_with_query(const Route& route, const Query& query
   for (auto at = query.begin(); at != query.end(); ++at) {
     const std::string& name = at->first;
     if (!has_word(route.parameters, name)) {
-      std::string detail = "there is no parameter \"" + shown(name) + "\" here";
-      if (!route.parameters.empty()) detail.append(": there are ").append(route.parameters);
+      std::string detail = "unknown parameter \"" + shown(name) + "\"";
+      if (!route.parameters.empty()) detail.append("; valid parameters: ").append(route.parameters);
       return bad_parameter(std::move(detail));
     }
     if (std::any_of(query.begin(), at, [&](const auto& other) { return other.first == name; }))

@@ -60,8 +60,8 @@ kv::Failure too_much_unsent() {
   kv::Failure failure;
   failure.code = kv::FailureCode::overloaded;
   failure.detail =
-      "other clients have not taken their answers yet, and no more memory may wait for them: try "
-      "again in a moment, or ask another node";
+      "the memory limit for responses that clients have not read yet is reached: retry shortly, or "
+      "use another node";
   failure.retryable = true;
   return failure;
 }

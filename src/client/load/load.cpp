@@ -323,7 +323,8 @@ HistogramCounts LoadResult::all() const {
 Result<LoadResult> run_load(const LoadOptions& options, const SessionMaker& make_session,
                             const OperationSource& next) {
   if (options.nodes.empty() || options.connections == 0)
-    return Error{ErrorCode::invalid_argument, "a load needs a node and a connection"};
+    return Error{ErrorCode::invalid_argument,
+                 "a load test requires at least one node and one connection"};
   Result<TlsClientContext> tls = TlsClientContext();
   if (std::ranges::any_of(options.nodes, &Endpoint::tls))
     tls = make_tls_client_context(options.credentials);

@@ -43,12 +43,11 @@ Status check_member(const State& state, NodeId node) {
   if (state.members.contains(node)) return {};
   const auto removed = state.removed.find(node);
   if (removed != state.removed.end())
-    return refuse(ErrorCode::denied,
-                  title(state, node) + " was removed at epoch " +
-                      std::to_string(removed->second.removed) +
-                      " and cannot come back: join with an empty data directory");
+    return refuse(ErrorCode::denied, title(state, node) + " was removed at epoch " +
+                                         std::to_string(removed->second.removed) +
+                                         " and cannot rejoin: join with an empty data directory");
   return refuse(ErrorCode::not_found,
-                "there is no " + title(state, node) + ": see the members of the cluster");
+                "there is no " + title(state, node) + ": see ouro cluster status for the members");
 }
 
 void remove_member(State& state, NodeId node) {

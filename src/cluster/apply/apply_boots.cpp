@@ -34,13 +34,13 @@ Status check_digests(const State& state, const std::vector<ArcDigest>& digests) 
   if (digests.empty()) return wrong("are missing");
   const ring::Arc first = digests.front().arc;
   if (first != 0 && (proof.empty() || first != proof.back().arc + 1))
-    return wrong("do not begin where those of before ended");
+    return wrong("do not continue from the previous ones");
   const auto in_order = [](const ArcDigest& a, const ArcDigest& b) {
     return std::tie(a.arc, a.n) < std::tie(b.arc, b.n) && b.arc <= a.arc + 1;
   };
   const auto later = std::ranges::adjacent_find(digests, std::not_fn(in_order));
   if (later != digests.end() || digests.back().arc >= state.arc_count())
-    return wrong("are not in order, leave an arc out, or are of no arc");
+    return wrong("are out of order, omit an arc, or refer to an unknown arc");
   return {};
 }
 
@@ -59,22 +59,23 @@ void fence_all(State& state) {
 
 Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) {
   if (state.change)
-    return refuse(ErrorCode::busy, "a change is running: boots are closed when it is over");
-  if (!has_unclosed_boots(state)) return already(state, "all boots that ended are closed");
+    return refuse(ErrorCode::busy,
+                  "a topology change is running: boots are closed after it finishes");
+  if (!has_unclosed_boots(state)) return already(state, "all ended boots are already closed");
 
   const Epoch epoch = begin(state);
   state.closing.sealed = epoch;
   state.closing.sealing = ended_boots(state);
   state.closing.proof.clear();
   fence_all(state);
-  return told(state, origin, "runs of nodes that ended were sealed");
+  return told(state, origin, "ended node boots were sealed");
 }
 
 Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& origin) {
   Closing& closing = state.closing;
   if (close.sealed == 0 || closing.sealed != close.sealed)
-    return refuse(ErrorCode::stale_epoch,
-                  "seal " + std::to_string(close.sealed) + " is over: look at the state again");
+    return refuse(ErrorCode::stale_epoch, "seal " + std::to_string(close.sealed) +
+                                              " is obsolete: reload the cluster state");
   const bool fenced_since = std::ranges::any_of(
       state.changed_at, [&](Epoch changed) { return changed > closing.sealed; });
   if (state.change || fenced_since)
@@ -86,11 +87,11 @@ Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& o
   if (close.digests.front().arc == 0) closing.proof.clear();
   std::ranges::copy(close.digests, std::back_inserter(closing.proof));
   if (closing.proof.back().arc + 1 < state.arc_count())
-    return untold(state, "a part of the proof that runs of nodes ended");
+    return untold(state, "part of the proof that node boots have ended");
   closing.closed = {epoch, std::exchange(closing.sealing, {}), state.arc_count(),
                     std::exchange(closing.proof, {})};
   closing.sealed = 0;
-  return told(state, origin, "runs of nodes that ended were closed");
+  return told(state, origin, "ended node boots were closed");
 }
 
 }  // namespace apply_parts

@@ -51,12 +51,10 @@ bool quorums_meet(const State& state, const BucketProperties& before,
 }
 
 Error keeps_placement(const std::string& name) {
-  return refuse(
-      ErrorCode::invalid_argument,
-      "bucket " + name +
-          " has keys, and placement says where on the ring each of them lies: it can only "
-          "change while there are none. Copy them into a bucket with the other placement, "
-          "or truncate this one first");
+  return refuse(ErrorCode::invalid_argument,
+                "bucket " + name +
+                    " has keys, and placement can only change while a bucket is empty: copy the "
+                    "keys into a bucket with the new placement, or truncate this one first");
 }
 
 Status check_room(const State& state, const BucketProperties& present) {
@@ -65,15 +63,14 @@ Status check_room(const State& state, const BucketProperties& present) {
       families(state), [](const auto& family) { return family.first >= own_families_from; });
   if (static_cast<std::size_t>(own) < StateLimits::own_families && state.next_birth <= births_max)
     return {};
-  return refuse(
-      ErrorCode::busy,
-      std::to_string(own) +
-          " buckets changed n while they had keys, and each costs clocks of its own: drop "
-          "or truncate one of them, or copy this bucket's keys into a new one");
+  return refuse(ErrorCode::busy,
+                std::to_string(own) +
+                    " buckets changed n while they had keys, which is the limit: drop or truncate "
+                    "one of them, or copy this bucket's keys into a new one");
 }
 
 Error being_configured() {
-  return refuse(ErrorCode::busy, "others are configuring buckets right now: try again");
+  return refuse(ErrorCode::busy, "another bucket configuration is in progress: try again");
 }
 
 /// With fewer replicas an arc may be left to nodes that were declared lost, and its keys with them.
@@ -88,8 +85,7 @@ Status check_living(const State& state, unsigned before, unsigned after) {
     return refuse(ErrorCode::denied, title(state, list.front()) +
                                          " was declared lost and would have the only replica of "
                                          "arc " +
-                                         std::to_string(arc) +
-                                         ": let it leave first, or be replaced");
+                                         std::to_string(arc) + ": remove or replace it first");
   }
   return {};
 }
@@ -103,7 +99,7 @@ Result<Applied> change_bucket(State& state, const std::string& name, BucketPrope
   if (state.change)
     return refuse(ErrorCode::busy, "another change is running (began at epoch " +
                                        std::to_string(state.change->began) +
-                                       "): wait for its end, or abort it");
+                                       "): wait for it to finish, or abort it");
   // The buckets that are being configured may go by them.
   if (name.empty() && !state.held.empty()) return being_configured();
   // A name that was about to be forgotten is in use again.
@@ -131,9 +127,9 @@ Result<Applied> change_bucket(State& state, const std::string& name, BucketPrope
 }
 
 Error being_changed(const std::string& name) {
-  return refuse(ErrorCode::busy, "a change of " + bucket_title(name) +
-                                     " is running: wait for its end, or take it back (ouro "
-                                     "cluster abort)");
+  return refuse(ErrorCode::busy,
+                "a change of " + bucket_title(name) +
+                    " is running: wait for it to finish, or abort it (ouro cluster abort)");
 }
 
 /// Error busy while the bucket is being changed, unless that is what is wanted.
@@ -157,8 +153,8 @@ bool is_changing(const State& state, const std::string& name) {
 
 Status check_names(const State& state, const std::string& name) {
   if (state.buckets.contains(name) || state.buckets.size() < StateLimits::bucket_names) return {};
-  return refuse(ErrorCode::busy, "the cluster knows " + std::to_string(state.buckets.size()) +
-                                     " names of buckets, which is the most there may be");
+  return refuse(ErrorCode::busy, "the cluster has " + std::to_string(state.buckets.size()) +
+                                     " bucket names, which is the limit");
 }
 
 /// What it held is seen no more, and nothing ties it to other owners than those of its n.
@@ -194,8 +190,8 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
   const auto held = state.held.find(set.name);
   if (set.hold != 0 && (held == state.held.end() || held->second != set.hold))
     return refuse(ErrorCode::busy, "bucket " + set.name +
-                                       " may have keys by now: it took too long to configure it, "
-                                       "or somebody else did. Try again");
+                                       " may have received keys: the configuration timed out or "
+                                       "conflicted with another; try again");
   if (is_changing(state, set.name) || (configured && properties == present))
     return already(state, what);
   if (const Status room = check_names(state, set.name); !room) return room.error();
@@ -259,10 +255,10 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
   const auto held = state.held.find(hold.name);
   if (hold.release != 0) {
     if (held == state.held.end() || held->second != hold.release)
-      return already(state, "bucket " + hold.name + " is not held since then");
+      return already(state, "bucket " + hold.name + " is not suspended since that epoch");
     begin(state);
     state.held.erase(held);
-    return untold(state, "bucket " + hold.name + " is written to again");
+    return untold(state, "bucket " + hold.name + " accepts writes again");
   }
   if (const Status plain = check_not_strong(state, hold.name); !plain) return plain.error();
   const auto at = state.buckets.find(hold.name);
@@ -273,7 +269,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
 
   state.held[hold.name] = begin(state);
   fence_all(state);  // who has not heard of it is refused
-  Applied applied = untold(state, "writes to bucket " + hold.name + " wait");
+  Applied applied = untold(state, "writes to bucket " + hold.name + " are suspended");
   applied.change_ended = settle(state);
   return applied;
 }
@@ -283,10 +279,9 @@ Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& or
   if (const Status checked = check_properties(set.properties); !checked) return checked.error();
   const std::string what = "defaults: " + text(set.properties);
   if (!same_place(set.properties, state.defaults))
-    return refuse(
-        ErrorCode::invalid_argument,
-        "n and placement of the defaults say where the data of all other buckets lies and "
-        "cannot change: configure the bucket that shall differ by name");
+    return refuse(ErrorCode::invalid_argument,
+                  "n and placement of the defaults cannot change, because they determine where all "
+                  "other buckets are stored: set them on an individual bucket");
   BucketProperties defaults = set.properties;
   defaults.generation = state.defaults.generation;
   if (const Status rests = check_at_rest(state, {}, defaults); !rests) return rests.error();

@@ -18,25 +18,26 @@ std::string text(ring::Arc arc) { return "arc " + std::to_string(arc); }
 // Error stale_epoch unless the change that runs has this id.
 Status check_change(const State& state, Epoch id) {
   if (!state.change)
-    return stale("change " + std::to_string(id) + " is over: no change is running");
+    return stale("change " + std::to_string(id) + " has finished: no change is running");
   if (state.change->id == id) return {};
   return stale("this is for change " + std::to_string(id) + ", but change " +
-               std::to_string(state.change->id) + " is running: look at its state again");
+               std::to_string(state.change->id) + " is running: reload the cluster state");
 }
 
 // All arcs exist, are in order, and have come to `phase`.
 Status check_arcs(const State& state, const std::vector<ring::Arc>& arcs, ArcPhase phase,
                   std::string_view needed) {
-  if (arcs.empty()) return refuse(ErrorCode::invalid_argument, "no arc is named");
+  if (arcs.empty()) return refuse(ErrorCode::invalid_argument, "no arc is specified");
   if (std::ranges::adjacent_find(arcs, std::ranges::greater_equal()) != arcs.end())
-    return refuse(ErrorCode::invalid_argument, "the arcs are not in order, or one twice");
+    return refuse(ErrorCode::invalid_argument, "the arcs are out of order or repeated");
   if (arcs.back() >= state.arc_count())
-    return refuse(ErrorCode::invalid_argument, "there is no " + text(arcs.back()) + ": there are " +
+    return refuse(ErrorCode::invalid_argument, "there is no " + text(arcs.back()) +
+                                                   ": the number of arcs is " +
                                                    std::to_string(state.arc_count()));
   for (const ring::Arc arc : arcs)
     if (state.change->arcs[arc].phase != phase)
       return stale(text(arc) + " is not in phase " + std::string(needed) +
-                   " (any more): look at its state again");
+                   ": reload the cluster state");
   return {};
 }
 
@@ -58,13 +59,13 @@ Status check_target(const State& state, const std::vector<NodeId>& target) {
     if (!seats.contains(owner))
       return refuse(
           ErrorCode::invalid_argument,
-          title(state, owner) + " would own an arc but is no member afterwards: plan again");
+          title(state, owner) + " would own an arc but would no longer be a member: plan again");
   for (const auto& [node, seat] : seats)
     if (state.members.at(node).lost)
       return refuse(ErrorCode::denied,
                     title(state, node) +
-                        " was declared lost and would stay: stage that it leaves "
-                        "or is replaced (a join: unstage it), then plan again");
+                        " was declared lost but would remain a member: stage its removal or "
+                        "replacement (or unstage its join), then plan again");
   if (state.staged.empty() && target == state.table.owners)
     return refuse(ErrorCode::invalid_argument, "nothing is staged and no arc would move");
   return {};
@@ -143,10 +144,10 @@ bool settle(State& state) {
 Result<Applied> carry_out(State& state, const CommitPlan& commit, const Origin& origin) {
   if (state.change)
     return refuse(ErrorCode::busy, "the change of epoch " + std::to_string(state.change->began) +
-                                       " is running: wait for its end or abort it");
+                                       " is running: wait for it to finish, or abort it");
   if (plan_hash(state, commit.target) != commit.hash)
     return stale("plan " + plan_hash_text(commit.hash) +
-                 " was made from another state of the cluster: look at the plan again");
+                 " is out of date because the cluster has changed: review the new plan");
   if (const Status checked = check_target(state, commit.target); !checked) return checked.error();
   if (const Status fit = check_shards_fit(state, commit.target); !fit) return fit.error();
 
@@ -182,14 +183,14 @@ Result<Applied> carry_out(State& state, const Covered& covered, const Origin&) {
   ArcMove& move = state.change->arcs[covered.arc];
   if (move.session == 0 || move.session != covered.session)
     return stale("session " + std::to_string(covered.session) + " of " + text(covered.arc) +
-                 " is over: pull again from what the state says now");
+                 " has ended: restart the transfer from the current cluster state");
   if (const auto known = move.covered.find(covered.node); known != move.covered.end()) {
     if (known->second == covered.hash) return already(state, "it is covered", covered.node);
     return refuse(ErrorCode::exists, title(state, covered.node) + " has covered " +
                                          text(covered.arc) + " with another hash");
   }
   if (move.phase != ArcPhase::write_both)
-    return stale(text(covered.arc) + " is not in phase write_both (any more)");
+    return stale(text(covered.arc) + " is not in phase write_both");
   if (state.members.at(covered.node).lost)
     return refuse(ErrorCode::denied, title(state, covered.node) + " was declared lost");
   const ArcLists lists(state);
@@ -244,7 +245,7 @@ Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin
   Applied applied = told(state, origin,
                          (change.bucket ? "the change of " + bucket_title(change.bucket->name)
                                         : "the change of epoch " + std::to_string(change.began)) +
-                             (change.aborting ? " is being rolled back" : " goes forward again"));
+                             (change.aborting ? " is being rolled back" : " is resumed"));
   applied.change_ended = settle(state);
   return applied;
 }
@@ -253,7 +254,8 @@ Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& o
   if (twice.arcs == state.arc_count())
     return already(state, "there are " + std::to_string(twice.arcs) + " arcs");
   if (state.change)
-    return refuse(ErrorCode::busy, "a change is running: arcs are doubled when it is over");
+    return refuse(ErrorCode::busy,
+                  "a topology change is running: double the arcs after it finishes");
   if (twice.arcs != 2 * state.arc_count() || twice.arcs > ring::arc_count_max)
     return refuse(ErrorCode::invalid_argument, "there are " + std::to_string(state.arc_count()) +
                                                    " arcs: they can only be doubled, up to " +

@@ -16,10 +16,9 @@ namespace ouro::cluster::apply_parts {
 namespace {
 
 Error gave_up(const State& state, NodeId node) {
-  return refuse(ErrorCode::denied,
-                title(state, node) +
-                    " was declared lost: its data is not trusted any more. Join with an empty data "
-                    "directory and replace it");
+  return refuse(ErrorCode::denied, title(state, node) +
+                                       " was declared lost, so its data is no longer trusted: join "
+                                       "with an empty data directory and replace it");
 }
 
 // Error denied if the data directory belonged to a removed member.
@@ -82,13 +81,13 @@ Status check_new(const State& state, const Join& join) {
   if (const auto other = member_named(state, join.name))
     return refuse(ErrorCode::exists, "the name " + join.name + " belongs to node " +
                                          std::to_string(to_integer(*other)) +
-                                         ": choose another; to take that node's place, join under "
-                                         "another name and replace it");
+                                         ": choose another name; to replace that node, join under "
+                                         "a new name and run ouro cluster replace");
   if (state.members.size() >= StateLimits::members)
     return refuse(ErrorCode::busy, "the cluster has " + std::to_string(state.members.size()) +
-                                       " nodes, which is the most there may be");
+                                       " nodes, which is the limit");
   if (to_integer(state.next_node) == std::numeric_limits<std::uint32_t>::max())
-    return refuse(ErrorCode::busy, "all node ids were given: found a new cluster");
+    return refuse(ErrorCode::busy, "all node ids are used up: bootstrap a new cluster");
   return {};
 }
 
@@ -99,9 +98,10 @@ Status check_identity(const State& state, const Register& begun) {
   if (member.lost) return gave_up(state, node);
   if (member.instance == 0) {
     if (const auto other = member_with_instance(state, registration.instance))
-      return refuse(ErrorCode::denied, "this data directory belongs to " + title(state, *other) +
-                                           ", not to " + title(state, node) +
-                                           ": start it as that, or with an empty one");
+      return refuse(ErrorCode::denied,
+                    "this data directory belongs to " + title(state, *other) + ", not to " +
+                        title(state, node) +
+                        ": start it as that node, or with an empty data directory");
     return check_instance(state, registration.instance);
   }
   if (registration.instance != member.instance)
@@ -114,7 +114,7 @@ Status check_identity(const State& state, const Register& begun) {
   if (registration.boot == member.boot && registration.run == member.run) return {};
   return refuse(ErrorCode::denied,
                 title(state, node) + " is registered with boot " + std::to_string(member.boot) +
-                    ", which this data directory did not run: it is a copy or was restored. To "
+                    ", which this data directory does not know: it is a copy or was restored. To "
                     "bring back one node, join with an empty directory and replace it. " +
                     std::string(restore_advice));
 }
@@ -127,7 +127,7 @@ Status check_reachable(const State& state, NodeId node, std::string_view host) {
       return refuse(ErrorCode::invalid_argument,
                     title(state, id) + " is at " + member.host + " and cannot reach this node at " +
                         std::string(host) +
-                        ": say where others reach it with --advertise, or with --bind");
+                        ": set an address that other nodes can reach with --advertise or --bind");
   return {};
 }
 
@@ -143,21 +143,21 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
       if (!pair.reads_new() && std::ranges::all_of(pair.new_list, gone) &&
           !std::ranges::all_of(pair.old_list, gone))
         return refuse(ErrorCode::denied,
-                      "nobody would be left to take over arc " + std::to_string(arc) +
+                      "no node would remain to take over arc " + std::to_string(arc) +
                           " (n=" + std::to_string(lists.n(family)) +
-                          ") in the change that runs: abort it first (ouro cluster abort)");
+                          ") in the running topology change: abort it first (ouro cluster abort)");
       const auto lost = static_cast<std::size_t>(std::ranges::count_if(pair.reads(), gone));
       const std::size_t least = least_writes(state, family, pair.reads().size());
       // One that is enough alone may be any node that stood in.
       if (lost < least && least > 1) continue;
       return refuse(
           ErrorCode::denied,
-          "writes that were acknowledged may be on the lost nodes alone: " +
+          "acknowledged writes may exist only on the lost nodes: " +
               (lost == 0
-                   ? "they may have stood in for the"
+                   ? "they may have been fallback nodes for the"
                    : std::to_string(lost) + " of the " + std::to_string(pair.reads().size())) +
               " replicas of arc " + std::to_string(arc) + " (n=" + std::to_string(lists.n(family)) +
-              "). Bring one of them back, or accept the loss of data (--accept-data-loss)");
+              "). Bring one of them back, or accept the data loss (--accept-data-loss)");
     }
   }
   return {};
@@ -165,9 +165,9 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
 
 Status check_lost(const State& state, const ForgetLost& lost) {
   if (lost.nodes.empty())
-    return refuse(ErrorCode::invalid_argument, "no node is named: say which ones are lost");
+    return refuse(ErrorCode::invalid_argument, "no node is specified: list the lost nodes");
   if (std::ranges::adjacent_find(lost.nodes, std::ranges::greater_equal()) != lost.nodes.end())
-    return refuse(ErrorCode::invalid_argument, "the lost nodes are not in order, or one twice");
+    return refuse(ErrorCode::invalid_argument, "the lost nodes are out of order or repeated");
   for (const NodeId node : lost.nodes)
     if (const Status checked = check_member(state, node); !checked) return checked;
   const auto remains = [&](const auto& seat) {
@@ -176,10 +176,10 @@ Status check_lost(const State& state, const ForgetLost& lost) {
   };
   if (std::ranges::none_of(state.table.seats, remains))
     return refuse(ErrorCode::invalid_argument,
-                  "no node with data would be left: found a new cluster instead");
+                  "no node with data would remain: bootstrap a new cluster instead");
   if (state.change && std::ranges::none_of(state.change->target.seats, remains))
     return refuse(ErrorCode::invalid_argument,
-                  "no node that the running change leaves would be left: abort it first");
+                  "no node would remain after the running topology change: abort it first");
   return {};
 }
 
@@ -233,7 +233,8 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
   state.staged_at = epoch;
-  Applied applied = told(state, origin, title(state, node) + " asks to join, at " + member.host);
+  Applied applied =
+      told(state, origin, title(state, node) + " requests to join from " + member.host);
   applied.node = node;
   return applied;
 }
@@ -256,7 +257,7 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
   const Epoch epoch = begin(state);
   take_over(member, registration, epoch);
   Applied applied = told(state, origin,
-                         title(state, begun.node) + " began run " + std::to_string(member.boot) +
+                         title(state, begun.node) + " started boot " + std::to_string(member.boot) +
                              " at " + member.host + ":" + std::to_string(member.peer_port));
   applied.node = begun.node;
   return applied;
@@ -280,7 +281,8 @@ Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& ori
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin) {
   if (const Status checked = check_lost(state, lost); !checked) return checked.error();
   const auto given_up = [&](NodeId node) { return state.members.at(node).lost; };
-  if (std::ranges::all_of(lost.nodes, given_up)) return already(state, "they are given up already");
+  if (std::ranges::all_of(lost.nodes, given_up))
+    return already(state, "they are already declared lost");
   if (!lost.accept_data_loss)
     if (const Status checked = check_survivors(state, lost.nodes); !checked) return checked.error();
 
@@ -292,7 +294,7 @@ Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& or
   }
   if (lost.accept_data_loss) what += ", accepting loss of data";
   if (ArcLists(state).stands_still())
-    what += "; the change that runs has nobody left to take over some arcs: abort it";
+    what += "; no node remains to take over some arcs in the running change: abort it";
   receive_anew(state);
   place_shards(state, Rebalance::no);
   Applied applied = told(state, origin, std::move(what));
@@ -307,10 +309,10 @@ Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Or
   if (feature.level < state.feature_level)
     return refuse(ErrorCode::invalid_argument,
                   "the feature level is " + std::to_string(state.feature_level) +
-                      " and cannot be lowered: older builds could not read what is stored");
+                      " and cannot be lowered: older versions could not read the stored data");
   for (const auto& [node, member] : state.members)
     if (!member.lost && member.features.max < feature.level)
-      return refuse(ErrorCode::unsupported, title(state, node) + " speaks feature levels up to " +
+      return refuse(ErrorCode::unsupported, title(state, node) + " supports feature levels up to " +
                                                 std::to_string(member.features.max) +
                                                 ": upgrade it first");
   begin(state);

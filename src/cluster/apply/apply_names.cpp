@@ -44,7 +44,9 @@ Status check_names(const State& state, const std::vector<std::string>& names, Ho
 }  // namespace
 
 Result<Applied> carry_out(State& state, const CloseNames& close, const Origin&) {
-  if (state.change) return refuse(ErrorCode::busy, "a change is running: names wait for its end");
+  if (state.change)
+    return refuse(ErrorCode::busy,
+                  "a topology change is running: bucket names are removed after it finishes");
   if (close.names.empty()) return already(state, "there are no names to forget");
   const Status valid = check_names(state, close.names, [](const Bucket&) { return true; });
   if (!valid) return valid.error();
@@ -59,7 +61,7 @@ Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin&
   const auto since = [&](Epoch changed) { return changed > forget.closed; };
   const bool stale = state.change || std::ranges::any_of(state.changed_at, since);
   if (stale && !forget.names.empty())
-    return refuse(ErrorCode::stale_epoch, "arcs have changed since the members were asked");
+    return refuse(ErrorCode::stale_epoch, "arcs have changed since the members were queried");
   const auto closed = [](const Bucket& bucket) { return !takes_values(bucket.properties); };
   const Status valid = check_names(state, forget.names, closed);
   if (!valid) return valid.error();

@@ -15,7 +15,7 @@ Status check_at_rest(const State& state, NodeId node) {
   if (running_action(state, node) == nullptr) return {};
   return refuse(
       ErrorCode::busy,
-      title(state, node) + " is part of the running change: wait for its end or abort it");
+      title(state, node) + " is part of the running change: wait for it to finish, or abort it");
 }
 
 // Error unless the node has a seat that nothing staged gives up, so that something may be staged.
@@ -37,7 +37,7 @@ Result<Applied> adjust(State& state, NodeId node, const Seat& wanted, const Orig
   const auto seated = state.table.seats.find(node);
   const auto staged = state.staged.find(node);
   const Seat& present = staged != state.staged.end() ? staged->second.seat : seated->second;
-  const std::string what = title(state, node) + " shall have weight " +
+  const std::string what = title(state, node) + " is staged to have weight " +
                            std::to_string(wanted.weight) + " and zone \"" + wanted.zone + "\"";
   if (wanted == present) return already(state, what, node);
 
@@ -72,12 +72,13 @@ Status check_replacement(const State& state, const StageReplace& replace) {
   if (const Status rest = check_at_rest(state, node); !rest) return rest;
   if (const Status rest = check_at_rest(state, old); !rest) return rest;
   if (state.members.at(node).lost)
-    return refuse(ErrorCode::denied, title(state, node) + " was declared lost: name another");
+    return refuse(ErrorCode::denied,
+                  title(state, node) + " was declared lost: choose another node");
   const auto action = state.staged.find(node);
   if (state.table.seats.contains(node) || action == state.staged.end())
-    return refuse(
-        ErrorCode::invalid_argument,
-        title(state, node) + " has joined already: a replacement is a node that waits to join");
+    return refuse(ErrorCode::invalid_argument,
+                  title(state, node) +
+                      " has already joined: the replacement must be a node that is staged to join");
   if (action->second.kind == ActionKind::replace && action->second.replaces != old)
     return exists(title(state, node) + " is staged to replace " +
                   title(state, action->second.replaces) + ": unstage that first");
@@ -90,14 +91,14 @@ Status check_replacement(const State& state, const StageReplace& replace) {
 
 Result<Applied> carry_out(State& state, const StageLeave& leave, const Origin& origin) {
   if (const Status seated = check_seated(state, leave.node); !seated) return seated.error();
-  const std::string what = title(state, leave.node) + " shall leave";
+  const std::string what = title(state, leave.node) + " is staged to leave";
   if (leaves(staged_action(state, leave.node))) return already(state, what, leave.node);
   std::map<NodeId, Seat> rest = seats_after(state);
   rest.erase(leave.node);
   if (rest.empty())
     return refuse(
         ErrorCode::invalid_argument,
-        title(state, leave.node) + " is the last node: let another join before it leaves");
+        title(state, leave.node) + " is the last node: add another node before removing it");
 
   state.staged_at = begin(state);
   state.staged[leave.node] = Action{ActionKind::leave, NodeId{}, Seat{}, origin};
@@ -107,7 +108,7 @@ Result<Applied> carry_out(State& state, const StageLeave& leave, const Origin& o
 Result<Applied> carry_out(State& state, const StageReplace& replace, const Origin& origin) {
   if (const Status checked = check_replacement(state, replace); !checked) return checked.error();
   const std::string what =
-      title(state, replace.node) + " shall replace " + title(state, replace.old);
+      title(state, replace.node) + " is staged to replace " + title(state, replace.old);
   Action& action = state.staged.at(replace.node);
   if (action.kind == ActionKind::replace) return already(state, what, replace.node);
   if (const Status seated = check_seated(state, replace.old); !seated) return seated.error();
@@ -149,15 +150,16 @@ Result<Applied> carry_out(State& state, const Unstage& unstage, const Origin& or
   if (at->second.kind == ActionKind::replace) {
     const NodeId old = std::exchange(at->second.replaces, NodeId{});
     at->second.kind = ActionKind::join;
-    return told(state, origin,
-                title(state, node) + " shall not replace " + title(state, old) + " but join");
+    return told(
+        state, origin,
+        title(state, node) + " no longer replaces " + title(state, old) + " and is staged to join");
   }
   const bool joins = at->second.kind == ActionKind::join;
   const std::string who = title(state, node);
   state.staged.erase(at);
   if (!joins) return told(state, origin, "nothing is staged for " + who + " any more");
   remove_member(state, node);
-  return told(state, origin, who + " shall not join and was removed");
+  return told(state, origin, who + " was unstaged and removed");
 }
 
 }  // namespace ouro::cluster::apply_parts

@@ -24,9 +24,9 @@ void warn_of_short_lists(std::vector<std::string>& warnings, const Table& after,
                          const ArcLists& lists) {
   for (const unsigned family : lists.examples())
     if (const unsigned n = lists.n(family); after.seats.size() < n)
-      warnings.push_back("keys with n=" + std::to_string(n) + " will have " +
-                         std::to_string(after.seats.size()) +
-                         " replicas only: there are no more nodes");
+      warnings.push_back("keys with n=" + std::to_string(n) +
+                         " will have a replica count of only " +
+                         std::to_string(after.seats.size()) + ": there are not enough nodes");
 }
 
 void warn_of_zones(std::vector<std::string>& warnings, const Table& after, const ArcLists& lists) {
@@ -46,7 +46,7 @@ void warn_of_zones(std::vector<std::string>& warnings, const Table& after, const
     if (arcs > 0)
       warnings.push_back("one zone will hold all replicas of " + std::to_string(arcs) +
                          " arcs for n=" + std::to_string(n) +
-                         ": its failure takes them away; let nodes of other zones own arcs");
+                         ": they become unavailable if it fails; add nodes in other zones");
   }
 }
 
@@ -85,17 +85,17 @@ void warn_of_absence(std::vector<std::string>& warnings, const State& state, con
   for (const NodeId node : silent)
     if (state.table.seats.contains(node) && !state.members.at(node).lost)
       warnings.push_back(
-          title(state, node) + " does not answer" +
+          title(state, node) + " is unreachable" +
           (awaited.contains(node) ? " and is to receive arcs: the change will wait for it" : ""));
     else if (awaited.contains(node))
       warnings.push_back(title(state, node) +
-                         " does not answer and is to join: the change will wait for it");
+                         " is unreachable and is staged to join: the change will wait for it");
   if (stuck == 0) return;
   std::string names;
   for (const NodeId node : missing) names += " " + state.members.at(node).name;
   warnings.push_back(std::to_string(stuck) +
-                     " arcs cannot move while so many of their owners do not answer: bring them "
-                     "back, or declare them lost (ouro cluster lost" +
+                     " arcs cannot move because too many of their owners are unreachable: restart "
+                     "them, or declare them lost (ouro cluster lost" +
                      names + ")");
 }
 
@@ -157,8 +157,8 @@ std::vector<std::string> plan_warnings(const State& state, const Table& after,
     if (quorum.reads_during < 0 || quorum.writes_during < 0)
       warnings.push_back(
           "some reads or writes with n=" + std::to_string(quorum.n) +
-          (quorum.reads_before < 0 || quorum.writes_before < 0 ? " fail already" : " would fail") +
-          ": too many of their replicas do not answer");
+          (quorum.reads_before < 0 || quorum.writes_before < 0 ? " already fail" : " would fail") +
+          ": too many of their replicas are unreachable");
   return warnings;
 }
 

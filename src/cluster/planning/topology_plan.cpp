@@ -131,12 +131,13 @@ class Explainer {
 
 Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowledge) {
   if (state.change)
-    return Error{ErrorCode::busy, "a change is running: wait for its end or abort it"};
+    return Error{ErrorCode::busy,
+                 "a topology change is running: wait for it to finish, or abort it"};
   for (const auto& [node, seat] : seats_after(state))
     if (state.members.at(node).lost)
       return Error{ErrorCode::denied, title(state, node) +
-                                          " was declared lost and would stay: stage that it leaves "
-                                          "or is replaced (a join: unstage it)"};
+                                          " was declared lost but would remain a member: stage its "
+                                          "removal or replacement (or unstage its join)"};
   const auto sizes = knowledge.sizes.find(state.defaults.n);
   const Result<NextOwners> next = next_owners(
       state, sizes == knowledge.sizes.end() ? std::vector<std::uint64_t>{} : sizes->second);

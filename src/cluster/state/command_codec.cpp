@@ -204,7 +204,7 @@ Result<Command> decode_command(std::string_view bytes) {
   const auto version = load_fixed<std::uint8_t>(bytes.data() + 1);
   if (kind < 1 || kind > kinds || version != form)
     return Error{ErrorCode::unsupported,
-                 "the metadata log has a command of kind " + std::to_string(kind) + ", form " +
+                 "the metadata log has a command of kind " + std::to_string(kind) + ", version " +
                      std::to_string(version) +
                      ", which this build does not know: start a newer ouro"};
   Command command;
@@ -214,7 +214,7 @@ Result<Command> decode_command(std::string_view bytes) {
   std::visit([&](auto& body) { body_fields(reader, body); }, command.body);
   if (!reader.finished() || encode_command(command) != bytes)
     return Error{ErrorCode::corruption,
-                 "a command of kind " + std::to_string(kind) + " in the metadata log is damaged"};
+                 "a command of kind " + std::to_string(kind) + " in the metadata log is corrupt"};
   return command;
 }
 

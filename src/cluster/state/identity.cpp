@@ -46,7 +46,7 @@ Result<Identity> decode(std::string_view bytes) {
                  "the data directory's identity has format " + std::to_string(version) +
                      " and this build reads " + std::to_string(identity_format) + " and " +
                      std::to_string(founded_identity_format) +
-                     ": start the ouro that made it, or choose another --data-dir"};
+                     ": start the version of ouro that created it, or choose another --data-dir"};
   Identity identity;
   identity.cluster = reader.fixed<std::uint64_t>();
   identity.hash_seed = reader.fixed<std::uint64_t>();
@@ -55,7 +55,7 @@ Result<Identity> decode(std::string_view bytes) {
   identity.boot = reader.fixed<std::uint32_t>();
   if (version == founded_identity_format) identity.founding = reader.fixed<std::uint64_t>();
   if (!reader.finished())
-    return Error{ErrorCode::corruption, "the data directory's identity record is damaged"};
+    return Error{ErrorCode::corruption, "the data directory's identity record is corrupt"};
   return identity;
 }
 
@@ -105,7 +105,7 @@ Result<std::uint64_t> read_mark(engine::Db& data, engine::TableId table) {
   Reader reader((*stored)->view());
   const auto mark = reader.fixed<std::uint64_t>();
   if (!reader.finished() || mark == 0)
-    return Error{ErrorCode::corruption, "the data directory's mark is damaged"};
+    return Error{ErrorCode::corruption, "the data directory's marker is corrupt"};
   return mark;
 }
 
@@ -125,8 +125,7 @@ Status write_identity(engine::Db& meta, engine::TableId system, const Identity& 
   if (!stored) return stored.error();
   if (*stored)
     return Error{ErrorCode::exists,
-                 "the data directory belongs to a node already: choose another "
-                 "--data-dir"};
+                 "the data directory already belongs to a node: choose another --data-dir"};
   return put(meta, system, identity_key, encode(identity));
 }
 
@@ -138,7 +137,7 @@ Result<Boot> begin_joining(engine::Db& meta, engine::TableId system) {
     Reader reader((*stored)->view());
     boot = reader.fixed<Boot>();
     if (!reader.finished())
-      return Error{ErrorCode::corruption, "the data directory's count of joins is damaged"};
+      return Error{ErrorCode::corruption, "the data directory's join counter is corrupt"};
   }
   std::string bytes;
   put_fixed(bytes, ++boot);
@@ -151,7 +150,8 @@ Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64
                            NodeId node, std::optional<std::uint64_t> wall_us) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
-  if (!*stored) return Error{ErrorCode::not_found, "the data directory belongs to no node yet"};
+  if (!*stored)
+    return Error{ErrorCode::not_found, "the data directory does not belong to a node yet"};
   const auto refused = meta.get(system, refused_key);
   if (!refused) return refused.error();
   if (*refused) return Error{ErrorCode::denied, std::string((*refused)->view())};
@@ -165,7 +165,8 @@ Result<Identity> begin_run(engine::Db& meta, engine::TableId system, std::uint64
                                         ", not to node " + std::to_string(to_integer(node)) +
                                         ": choose another --data-dir"};
   if (identity.boot == std::numeric_limits<Boot>::max())
-    return Error{ErrorCode::unsupported, "this node was started too often: give it a new identity"};
+    return Error{ErrorCode::unsupported,
+                 "this node has used up its boot numbers: replace it with a new node"};
   engine::Batch batch;
   // Only a cluster at feature level 2 has a founding id.
   if (wall_us && identity.founding != 0 && identity.boot != 0) {
@@ -203,7 +204,8 @@ Status forget_refusal(engine::Db& meta, engine::TableId system) {
 Status skip_runs(engine::Db& meta, engine::TableId system, Boot count) {
   const auto stored = read_identity(meta, system);
   if (!stored) return stored.error();
-  if (!*stored) return Error{ErrorCode::not_found, "the data directory belongs to no node yet"};
+  if (!*stored)
+    return Error{ErrorCode::not_found, "the data directory does not belong to a node yet"};
   Identity identity = **stored;
   identity.boot += std::min(count, std::numeric_limits<Boot>::max() - identity.boot);
   // The list of boots is incomplete, so it is no evidence against a registered one any more.
@@ -236,10 +238,10 @@ Status check_claim(engine::Db& data, engine::TableId table, const Identity& iden
   if (*mark == identity.instance) return {};
   return Error{ErrorCode::denied,
                std::string("the directory's data/ is ") +
-                   (*mark == 0 ? "empty, though this node has run before"
-                               : "that of another data directory") +
-                   ": if its data is lost, start a node with a new --data-dir and --join, and let "
-                   "it take this one's place (ouro cluster replace)"};
+                   (*mark == 0 ? "empty, although this node has run before"
+                               : "from another data directory") +
+                   ": if its data is lost, start a node with a new --data-dir and --join, and "
+                   "replace this node with it (ouro cluster replace)"};
 }
 
 Status write_contacts(engine::Db& meta, engine::TableId system,
@@ -271,7 +273,7 @@ Result<std::vector<Contact>> read_contacts(engine::Db& meta, engine::TableId sys
     contacts.push_back(std::move(contact));
   }
   if (version != contacts_format || !reader.finished())
-    return Error{ErrorCode::corruption, "the data directory's list of contacts is damaged"};
+    return Error{ErrorCode::corruption, "the data directory's contact list is corrupt"};
   return contacts;
 }
 

@@ -16,7 +16,7 @@ bool control_character(char c) {
 Status check_text(std::string_view what, std::string_view text, std::size_t limit) {
   if (text.size() > limit)
     return invalid(std::string(what) + " has " + std::to_string(text.size()) +
-                   " bytes: it may have up to " + std::to_string(limit));
+                   " bytes; the limit is " + std::to_string(limit));
   if (std::ranges::any_of(text, control_character))
     return invalid(std::string(what) + " has a control character");
   return {};
@@ -33,8 +33,9 @@ Status check_primaries(std::string_view what, unsigned primaries, std::string_vi
                        unsigned votes, unsigned n) {
   const unsigned all = votes == 0 ? n / 2 + 1 : votes;
   if (primaries <= all) return {};
-  return invalid(std::string(what) + " is " + std::to_string(primaries) + ": it must be 0 up to " +
-                 std::string(of) + ", which is " + std::to_string(all));
+  return invalid(std::string(what) + " is " + std::to_string(primaries) +
+                 ": it must be between 0 and " + std::string(of) + ", which is " +
+                 std::to_string(all));
 }
 
 Status check_strong_properties(const BucketProperties& properties) {
@@ -67,32 +68,34 @@ Error no_strong_defaults() {
 Error invalid(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
 Status check_node_name(std::string_view name) {
-  if (name.empty()) return invalid("a node has no name");
-  if (name.find(' ') != std::string_view::npos) return invalid("a node's name has a space");
-  return check_text("a node's name", name, StateLimits::name_bytes);
+  if (name.empty()) return invalid("a node name must not be empty");
+  if (name.find(' ') != std::string_view::npos)
+    return invalid("a node name must not contain a space");
+  return check_text("the node name", name, StateLimits::name_bytes);
 }
 
 Status check_bucket_name(std::string_view name) {
-  if (name.empty()) return invalid("a bucket has no name");
+  if (name.empty()) return invalid("a bucket name must not be empty");
   if (name.size() > StateLimits::bucket_name_bytes)
-    return invalid("a bucket's name has " + std::to_string(name.size()) +
-                   " bytes: it may have up to " + std::to_string(StateLimits::bucket_name_bytes));
+    return invalid("the bucket name has " + std::to_string(name.size()) + " bytes; the limit is " +
+                   std::to_string(StateLimits::bucket_name_bytes));
   return {};
 }
 
 Status check_seat(const Seat& seat) {
   if (seat.weight < 1 || seat.weight > StateLimits::weight)
-    return invalid("the weight is " + std::to_string(seat.weight) + ": it must be 1 to " +
-                   std::to_string(StateLimits::weight) +
-                   (seat.weight == 0 ? "; a node that shall hold nothing must leave" : ""));
-  return check_text("a zone's name", seat.zone, StateLimits::name_bytes);
+    return invalid(
+        "the weight is " + std::to_string(seat.weight) + ": it must be 1 to " +
+        std::to_string(StateLimits::weight) +
+        (seat.weight == 0 ? "; to move all data off a node, use ouro cluster leave" : ""));
+  return check_text("the zone name", seat.zone, StateLimits::name_bytes);
 }
 
 Status check_address(std::string_view host, std::uint16_t http_port, std::uint16_t peer_port) {
-  if (host.empty()) return invalid("a node has no host");
+  if (host.empty()) return invalid("a node's host must not be empty");
   if (peer_port == 0 || http_port == 0)
-    return invalid("a node has port 0: name the ports at which others reach it");
-  return check_text("a host", host, StateLimits::host_bytes);
+    return invalid("a node has port 0: specify the ports on which other nodes reach it");
+  return check_text("the host", host, StateLimits::host_bytes);
 }
 
 Status check_properties(const BucketProperties& properties) {
@@ -114,12 +117,12 @@ Status check_properties(const BucketProperties& properties) {
     return invalid("value_max is " + std::to_string(properties.value_max) + ": it must be 1 to " +
                    std::to_string(StateLimits::value_bytes) + " bytes");
   if (properties.ttl_seconds > StateLimits::ttl_seconds)
-    return invalid("ttl is " + std::to_string(properties.ttl_seconds) +
-                   " seconds: it may be up to " + std::to_string(StateLimits::ttl_seconds));
+    return invalid("ttl is " + std::to_string(properties.ttl_seconds) + " seconds; the limit is " +
+                   std::to_string(StateLimits::ttl_seconds));
   if (properties.conflicts == Conflicts::lww && properties.require_context)
     return invalid(
-        "a bucket whose last writer wins has nothing to be resolved, so it cannot "
-        "require_context: choose one of the two");
+        "require_context cannot be combined with conflict=lww, which keeps no siblings to resolve: "
+        "choose one of the two");
   if (properties.placement.size() > StateLimits::name_bytes)
     return invalid("the placement delimiter may have up to " +
                    std::to_string(StateLimits::name_bytes) + " bytes");
@@ -128,7 +131,7 @@ Status check_properties(const BucketProperties& properties) {
 
 Status check_origin(const Origin& origin) {
   if (origin.who.size() > StateLimits::who_bytes)
-    return invalid("the name of who asks has more than " + std::to_string(StateLimits::who_bytes) +
+    return invalid("the requester's name is longer than " + std::to_string(StateLimits::who_bytes) +
                    " bytes");
   return {};
 }
@@ -141,23 +144,25 @@ bool is_loopback(std::string_view host) {
 
 Status check_registration(const Registration& registration) {
   if (registration.instance == 0 || registration.run == 0 || registration.boot == 0)
-    return invalid("a node registers without an instance, a run or a boot number");
+    return invalid("the node's registration lacks an instance, run or boot number");
   return check_address(registration.host, registration.http_port, registration.peer_port);
 }
 
 Status check_features(const Features& features, std::uint32_t level) {
   if (features.min < 1 || features.min > features.max)
-    return invalid("a node speaks feature levels " + std::to_string(features.min) + " to " +
-                   std::to_string(features.max) + ": the first must be 1 up to the second");
+    return invalid("a node supports feature levels " + std::to_string(features.min) + " to " +
+                   std::to_string(features.max) +
+                   ": the minimum must be between 1 and the maximum");
   if (level > features.max)
     return Error{ErrorCode::unsupported, "the cluster is at feature level " +
-                                             std::to_string(level) + ", this build speaks up to " +
+                                             std::to_string(level) +
+                                             ", but this build supports only up to " +
                                              std::to_string(features.max) + ": start a newer ouro"};
   if (level < features.min)
-    return Error{ErrorCode::unsupported, "the cluster is at feature level " +
-                                             std::to_string(level) + ", this build speaks from " +
-                                             std::to_string(features.min) +
-                                             " on: start an older ouro and raise the level first"};
+    return Error{ErrorCode::unsupported,
+                 "the cluster is at feature level " + std::to_string(level) +
+                     ", but this build requires at least " + std::to_string(features.min) +
+                     ": start an older ouro and raise the level first"};
   return {};
 }
 

@@ -13,7 +13,7 @@ namespace ouro::cluster {
 namespace {
 
 Status check_founders(const Founding& founding) {
-  if (founding.founders.empty()) return invalid("the cluster has no nodes: name at least one");
+  if (founding.founders.empty()) return invalid("the cluster has no nodes: specify at least one");
   if (founding.founders.size() > founding.arcs)
     return invalid("there are more nodes than arcs: use at least " +
                    std::to_string(std::bit_ceil(founding.founders.size())) + " arcs");
@@ -29,13 +29,13 @@ Status check_founders(const Founding& founding) {
     if (const Status able = check_features(member.features, founding.feature_level); !able)
       return able;
     if (founder.id == NodeId{} || to_integer(founder.id) == UINT32_MAX)
-      return invalid("node " + member.name + " has an id out of 1 to 4294967294");
+      return invalid("node " + member.name + " has an id outside the range 1 to 4294967294");
     if (!ids.insert(founder.id).second)
       return invalid("node " + member.name + " repeats the id " +
                      std::to_string(to_integer(founder.id)));
     if (!names.insert(member.name).second) return invalid("two nodes are named " + member.name);
     if (member.instance != 0 && !instances.insert(member.instance).second)
-      return invalid("node " + member.name + " has the data directory of another");
+      return invalid("node " + member.name + " has the same data directory as another node");
   }
   return {};
 }

@@ -228,7 +228,7 @@ void state_fields(Io& io, Value& state) {
 
 Error damaged(const std::string& why) {
   return {ErrorCode::corruption,
-          "the snapshot of the metadata is damaged (" + why + "): fetch it from another node"};
+          "the metadata snapshot is corrupt (" + why + "): fetch it from another node"};
 }
 
 }  // namespace
@@ -247,7 +247,7 @@ Result<State> decode_state(std::string_view bytes) {
   if (bytes.size() < 1 + sum) return damaged("it is too short");
   const std::string_view body = bytes.substr(0, bytes.size() - sum);
   if (hash64(body, hash_seed) != load_fixed<std::uint64_t>(bytes.data() + body.size()))
-    return damaged("its checksum does not fit");
+    return damaged("checksum mismatch");
   const auto version = load_fixed<std::uint8_t>(body.data());
   if (version != format)
     return Error{ErrorCode::unsupported, "the snapshot of the metadata has format " +
@@ -255,10 +255,10 @@ Result<State> decode_state(std::string_view bytes) {
   State state;
   FieldReader reader(body.substr(1));
   state_fields(reader, state);
-  if (!reader.finished()) return damaged("its fields do not fit");
+  if (!reader.finished()) return damaged("its fields are malformed");
   if (const std::vector<std::string> found = problems(state); !found.empty())
     return damaged(found.front());
-  if (encode_state(state) != bytes) return damaged("it is not in the one form");
+  if (encode_state(state) != bytes) return damaged("it is not in canonical form");
   return state;
 }
 

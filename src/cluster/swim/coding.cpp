@@ -80,13 +80,13 @@ Result<Packet> decode(std::uint16_t kind, std::string_view bytes) {
   if (kind < static_cast<std::uint16_t>(PacketKind::ping) ||
       kind > static_cast<std::uint16_t>(PacketKind::gossip))
     return Error{ErrorCode::unsupported,
-                 "message kind " + std::to_string(kind) + " is no liveness message"};
+                 "message kind " + std::to_string(kind) + " is not a liveness message"};
   Packet packet;
   packet.kind = static_cast<PacketKind>(kind);
   Reader reader(bytes);
   if (const auto found = reader.fixed<std::uint8_t>(); reader.ok() && found != version)
     return Error{ErrorCode::unsupported, "liveness messages of version " + std::to_string(found) +
-                                             "; this build speaks version 1"};
+                                             "; this build supports version 1"};
   packet.sequence = reader.fixed<std::uint32_t>();
   packet.target = NodeId(static_cast<std::uint32_t>(reader.varint_up_to(UINT32_MAX)));
   const std::uint64_t count = reader.varint_up_to(records_max);
@@ -94,8 +94,8 @@ Result<Packet> decode(std::uint16_t kind, std::string_view bytes) {
   for (std::uint64_t i = 0; sound && reader.ok() && i < count; ++i)
     sound = get(reader.sized(), packet.records.emplace_back());
   if (!sound || !reader.finished())
-    return Error{ErrorCode::corruption, "a liveness message of kind " + std::to_string(kind) +
-                                            " cannot be read: a peer runs broken software"};
+    return Error{ErrorCode::corruption,
+                 "a liveness message of kind " + std::to_string(kind) + " is malformed"};
   return packet;
 }
 

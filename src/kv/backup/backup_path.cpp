@@ -265,7 +265,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   Turns::Turn turn(turns_, 1);
   const bool admitted = co_await turn.comes(clock.now() + (request.deadline - clock.now()) / 2);
   if (!admitted)
-    co_return backup_failure(FailureCode::overloaded, "too many backup reads are under way");
+    co_return backup_failure(FailureCode::overloaded, "too many backup reads are in progress");
   if (with.clocks.in_doubt()) co_await with.clocks.confirm(request.deadline);
   const Instant enough = clock.now() + backup_page_time;
   MissedNodes missed(with);

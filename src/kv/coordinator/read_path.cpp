@@ -374,8 +374,7 @@ class Reading {
     const bool few = primaries < pr;
     Failure failure = why(few ? primaries : quorum_.holders(), pr, false);
     failure.detail =
-        (few ? "too few primaries: " : "replicas that are behind did not take what was read: ") +
-        failure.detail;
+        (few ? "too few primaries: " : "read repair of stale replicas failed: ") + failure.detail;
     return failure;
   }
 

@@ -91,7 +91,7 @@ Status check_logs_whole(engine::Db& db, const engine::Snapshot& snapshot) {
   options.snapshot = &snapshot;
   const auto marks = db.scan(clocks_table, {halved_prefix(), prefix_end(halved_prefix())}, options);
   marks->seek_to_first();
-  if (marks->valid()) return Error{ErrorCode::busy, "dot logs are being cut in two: ask again"};
+  if (marks->valid()) return Error{ErrorCode::busy, "the dot logs are being split: try again"};
   return marks->status();
 }
 

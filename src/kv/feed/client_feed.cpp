@@ -178,7 +178,7 @@ std::string ClientFeed::end_of_watch() {
   if (view == view_) return {};
   const cluster::BucketProperties& bucket = view->bucket(bucket_);
   if (bucket.generation != properties_.generation) return "the bucket was dropped";
-  if (!bucket.watch) return "the bucket is not watched any more";
+  if (!bucket.watch) return "the bucket no longer has watch enabled";
   const FeedCursor known = told();
   const bool split = view->ring().arc_count() != view_->ring().arc_count();
   view_ = view;

@@ -39,7 +39,8 @@ Failure base_failure(Failure failure, std::string_view action) {
 Failure base_expired() {
   Failure failure;
   failure.code = FailureCode::cursor_too_old;
-  failure.detail = "the cursor has expired: list the bucket and watch it from now, or from 0";
+  failure.detail =
+      "the cursor has expired: list the bucket and watch from now, or watch with since=0";
   return failure;
 }
 

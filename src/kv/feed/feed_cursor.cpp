@@ -201,7 +201,7 @@ Result<FeedCursor> decode_cursor(std::string_view token, std::string_view bucket
   const bool compact = reader.fixed<char>() == compact_version;
   if (reader.fixed<std::uint32_t>() != name_of(bucket, prefix))
     return Error{ErrorCode::invalid_argument,
-                 "the cursor belongs to another bucket or prefix: begin without a cursor"};
+                 "the cursor belongs to another bucket or prefix: start without a cursor"};
   FeedCursor cursor;
   cursor.n = static_cast<std::uint32_t>(reader.varint_up_to(wire_parts::family_max));
   cursor.generation = reader.varint();

@@ -81,7 +81,7 @@ Task<Result<std::vector<ArcNews>>> FeedSource::changes(ChangesOrder order, Insta
   if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
     co_return ours.error();
   if (reading_ >= reading_max)
-    co_return Error{ErrorCode::busy, "too many watches wait for this node's disk"};
+    co_return Error{ErrorCode::busy, "too many watches are waiting for this node's disk"};
   ++reading_;
   auto work = [&db = parts_.db, order = std::move(order)] { return read_news(db, order); };
   auto reading = on_lane<std::vector<ArcNews>>(parts_.lane, std::move(work));

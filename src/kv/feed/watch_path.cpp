@@ -13,14 +13,14 @@ namespace {
 constexpr std::size_t feeds_max = 256;
 
 Failure not_watched(const std::string& bucket) {
-  return invalid_request("the changes of bucket " + bucket +
-                         " are not kept: set its property watch to true");
+  return invalid_request("watch is not enabled for bucket " + bucket +
+                         ": set its property watch to true");
 }
 
 Failure too_old(std::string why) {
   Failure failure;
   failure.code = FailureCode::cursor_too_old;
-  failure.detail = std::move(why) + ": list the bucket and watch it from now, or from 0";
+  failure.detail = std::move(why) + ": list the bucket and watch from now, or watch with since=0";
   return failure;
 }
 
@@ -33,7 +33,7 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   if (!bucket.watch) co_return not_watched(request.bucket);
   if (feeds_ >= feeds_max)
-    co_return local_failure({ErrorCode::busy, "too many clients watch through this node"});
+    co_return local_failure({ErrorCode::busy, "this node has reached its limit of watch clients"});
 
   const ClientFeed::Parts parts{with_, pulse_, source_, pages_, feeds_, coordinator_};
   auto feed = std::make_unique<ClientFeed>(parts, request, view);
@@ -49,10 +49,10 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
     const bool known =
         cursor->n == bucket.family() || cursor->n == cluster::parent_of(bucket.family());
     if (cursor->generation != bucket.generation || !known)
-      co_return too_old("the bucket was dropped since");
+      co_return too_old("the bucket was dropped after the cursor was issued");
     feed->begin(*cursor);
     const bool old = co_await feed->is_too_old(request.deadline);
-    if (old) co_return too_old("what changed since the cursor is not kept any more");
+    if (old) co_return too_old("the changes since the cursor are no longer retained");
   }
   co_return std::unique_ptr<Feed>(std::move(feed));
 }

@@ -21,7 +21,7 @@ constexpr std::uint64_t names_max = 65'536;
 
 Error damaged(std::string_view what) {
   return {ErrorCode::corruption,
-          "table hints: " + std::string(what) + "; run ouro verify on this node"};
+          "table hints: " + std::string(what) + "; run ouro engine verify on this node"};
 }
 
 ring::Token token_of(std::string_view data_key) {
@@ -106,8 +106,9 @@ Result<Hint> decode_hint(std::string_view key, const SharedBytes& value) {
   StrictReader strict(reader);
   const char version = reader.fixed<char>();
   if (reader.ok() && version != hint_version)
-    return Error{ErrorCode::unsupported, "table hints: version " + std::to_string(int{version}) +
-                                             ", this build knows 2 only; start a later one"};
+    return Error{ErrorCode::unsupported,
+                 "table hints: version " + std::to_string(int{version}) +
+                     ", but this build supports only version 2; start a newer ouro"};
   Hint hint;
   hint.target = parts->target;
   hint.n = parts->n;
@@ -127,7 +128,7 @@ Result<Hint> decode_hint(std::string_view key, const SharedBytes& value) {
   Result<Object> object = decode_record(value.part(value.size() - reader.rest().size()));
   if (!object) return object.error();
   hint.frame.live = std::move(object->live);
-  if (hint_key(hint) != key) return damaged("a row is not where its key belongs");
+  if (hint_key(hint) != key) return damaged("a row is stored under the wrong key");
   return hint;
 }
 

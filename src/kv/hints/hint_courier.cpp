@@ -187,7 +187,7 @@ Task<Status> HintCourier::bring_all(Round& round) {
       bytes += size_of(rows[i]) + Governor::item_cost;
       batch.push_back(std::move(rows[i]));
       if (bytes < delivery_bytes && i + 1 < rows.size()) continue;
-      if (stopped(round.target)) co_return Error{ErrorCode::closed, "deliveries were stopped"};
+      if (stopped(round.target)) co_return Error{ErrorCode::closed, "hint delivery was stopped"};
       const Status brought = co_await bring_batch(round, std::move(batch));
       batch.clear();
       bytes = 0;
@@ -332,8 +332,8 @@ Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token 
       const std::string& why = rounds_[target].last_error;
       const std::uint64_t hints = tally == parts_.shelf.tallies().end() ? 0 : tally->second.hints;
       co_return Error{ErrorCode::timeout,
-                      std::to_string(hints) + " hints still wait for it: " +
-                          (why.empty() ? "it is away, or deliveries are paused" : why)};
+                      std::to_string(hints) + " hints are still pending for it: " +
+                          (why.empty() ? "it is down, or hint delivery is paused" : why)};
     }
     co_await sleep_until(clock, clock.now() + check_again);
   }

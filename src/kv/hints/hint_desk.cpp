@@ -63,7 +63,7 @@ std::string what_is_missing(const Status& hints, const Lacking& lacking) {
   if (lacking.writes > 0)
     add("it lacks " + std::to_string(lacking.writes) + " writes that this node has");
   else if (lacking.unknown > 0)
-    add("what it lacks of " + std::to_string(lacking.unknown) + " arcs is not known yet");
+    add("its state is not known yet for " + std::to_string(lacking.unknown) + " arcs");
   return text;
 }
 
@@ -77,7 +77,8 @@ const HintDesk::Shelf& HintDesk::shelf(NodeId target) const {
 // keeps nothing, is right.
 Task<Status> HintDesk::keep(Hint hint) {
   parts_.reader.changed(1);
-  Status kept = Error{ErrorCode::denied, "this node leaves, or waits to be let in: ask another"};
+  Status kept =
+      Error{ErrorCode::denied, "this node is leaving or has not joined yet: use another node"};
   if (parts_.metadata.view()->stays(parts_.self)) {
     const Shelf& at = shelf(hint.target);
     Task<Status> keeping = on_executor(at.loop->executor(), at.shelf->keep(std::move(hint)));
@@ -130,7 +131,7 @@ Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
               status.error().message + ")";
   };
   if (!first) note(parts_.self, first);
-  const Error shutting_down{ErrorCode::closed, "this node is shutting down: ask another node"};
+  const Error shutting_down{ErrorCode::closed, "this node is shutting down: use another node"};
   const std::stop_callback wake(parts_.shutdown, [&] {
     answers->send({parts_.self, shutting_down});
   });
@@ -143,11 +144,12 @@ Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
     if (first) first = std::move(answer->status);
   }
   if (asked > 0 && first)
-    first = Error{ErrorCode::timeout, std::to_string(asked) + " members did not answer in time"};
+    first = Error{ErrorCode::timeout, std::to_string(asked) + " members did not respond in time"};
   if (first) co_return first;
   if (undone.empty()) co_return first;
   const bool sync = order.verb == HintControl::Verb::sync;
-  const std::string what = sync ? "it has not got everything yet, by " : "not done by ";
+  const std::string what =
+      sync ? "the node has not caught up yet, as reported by " : "not completed on ";
   co_return Error{first.error().code, what + undone};
 }
 
@@ -185,7 +187,7 @@ Task<Status> HintDesk::bring_level(NodeId target, Instant deadline) {
     parts_.nursery.spawn(level_at(part, target, until, parts_.shutdown, told));
   for (std::size_t left = parts_.shelves.size(); left > 0; --left) {
     const std::optional<Lacking> some = co_await told->next(deadline);
-    if (!some) co_return Error{ErrorCode::timeout, "this node is too busy to tell"};
+    if (!some) co_return Error{ErrorCode::timeout, "this node is too busy to respond"};
     all.away = all.away || some->away;
     all.writes += some->writes;
     all.unknown += some->unknown;
@@ -224,11 +226,11 @@ Task<Status> HintDesk::keep_for(KeepOrder order, Instant deadline) {
   Task<bool> reached = reach_epoch(parts_.metadata, parts_.loop.clock(), order.epoch, deadline);
   const bool caught_up = co_await std::move(reached);
   if (!caught_up)
-    co_return Error{ErrorCode::stale_epoch, "this node has not heard of the request's epoch"};
+    co_return Error{ErrorCode::stale_epoch, "this node has not reached the request's epoch"};
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const Result<HintKey> key = parse_hint_key(hint_key(order.hint));
   if (order.epoch < view->changed_at(view->arc_of(key->token)))
-    co_return Error{ErrorCode::stale_epoch, "the arc changed since: ask again at the newest epoch"};
+    co_return Error{ErrorCode::stale_epoch, "the arc has changed: retry at the latest epoch"};
   co_return co_await keep(std::move(order.hint));
 }
 

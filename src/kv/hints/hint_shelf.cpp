@@ -62,9 +62,9 @@ Task<Status> HintShelf::keep(Hint hint) {
   Tally& tally = tallies_[hint.target];
   if (tally.bytes + size > parts_.limits.bytes) {
     count_dropped(hint.target, HintDrop::full, 1);
-    co_return Error{ErrorCode::busy, "this node keeps as many hints for node " +
-                                         std::to_string(to_integer(hint.target)) +
-                                         " as it may: is that node gone for good?"};
+    co_return Error{ErrorCode::busy,
+                    "the hint store for node " + std::to_string(to_integer(hint.target)) +
+                        " is full: restart that node, or remove it from the cluster"};
   }
   ++tally.hints;
   ++tally.pending;

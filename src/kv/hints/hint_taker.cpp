@@ -45,7 +45,7 @@ struct HintTaker::Taken {
 Task<Deliveries> HintTaker::take(DeliverOrder order, Instant deadline) {
   Clock& clock = parts_.loop.clock();
   Deliveries deliveries(order.rows.size(),
-                        Error{ErrorCode::timeout, "this node was too slow to take it"});
+                        Error{ErrorCode::timeout, "timed out storing the hint on this node"});
   Task<bool> reached = reach_epoch(parts_.metadata, clock, order.epoch, deadline);
   if (!co_await std::move(reached)) co_return deliveries;
 

@@ -112,7 +112,8 @@ Result<HintControl> decode_hint_control(const Message& message) {
   order.target = NodeId(reader.fixed<std::uint32_t>());
   if (!is(message, HintKind::control) || !reader.finished()) return malformed(message);
   if (verb < 1 || verb > 4)
-    return Error{ErrorCode::unsupported, "this node does not know what a newer one asks of it"};
+    return Error{ErrorCode::unsupported,
+                 "this node does not support the request, which comes from a newer version"};
   return order;
 }
 

@@ -68,9 +68,10 @@ Task<Result<KeptObject>> kept_for_replicas(HintCollaborators with, ArcId arc, st
   Result<KeptObject> kept = co_await std::move(reading);
   const std::shared_ptr<const cluster::View> now = with.metadata.view();
   if (now->ring().arc_count() != arc.arc_count())
-    co_return Error{ErrorCode::stale_epoch, "the cluster has more arcs now: ask again"};
+    co_return Error{ErrorCode::stale_epoch, "the number of arcs has changed: try again"};
   if (now->youngest() != 0 && parted(*now, arc, data_key))
-    co_return Error{ErrorCode::stale_epoch, "the key's bucket has other replicas now: ask again"};
+    co_return Error{ErrorCode::stale_epoch,
+                    "the replicas of the key's bucket have changed: try again"};
   co_return kept;
 }
 
@@ -124,7 +125,7 @@ Task<Result<NodeId>> StandIns::give_away(std::shared_ptr<StandIns> write, NodeId
     }
     std::erase(*write->fallbacks_, *fallback);
   }
-  co_return Error{ErrorCode::unreachable, "no other node can stand in"};
+  co_return Error{ErrorCode::unreachable, "no fallback node is available"};
 }
 
 // Where this node is the next on the walk it keeps the hint itself, as it does after the last.

@@ -29,8 +29,7 @@ bool fits(const DotSet& context) {
 }
 
 Error damaged_context() {
-  return {ErrorCode::corruption,
-          "the context is damaged: send it exactly as an earlier answer gave it"};
+  return {ErrorCode::corruption, "the context is malformed: send it exactly as it was returned"};
 }
 
 }  // namespace
@@ -45,9 +44,10 @@ std::string encode_context(std::uint64_t key_hash, const DotSet& context) {
 
 Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash) {
   if (token.size() > context_size_max)
-    return Error{ErrorCode::invalid_argument,
-                 "the context has " + std::to_string(token.size()) + " characters, more than " +
-                     std::to_string(context_size_max) + ": send one that an answer gave"};
+    return Error{ErrorCode::invalid_argument, "the context has " + std::to_string(token.size()) +
+                                                  " characters, more than " +
+                                                  std::to_string(context_size_max) +
+                                                  ": send a context from an earlier response"};
   const Result<std::string> bytes = decode_base64(token, Base64::url);
   if (!bytes || bytes->size() < fixed_size) return damaged_context();
   const std::string_view content =
@@ -57,9 +57,9 @@ Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash) {
   Reader reader(content);
   const auto version = reader.fixed<char>();
   if (version != context_version)
-    return Error{ErrorCode::unsupported, "the context is of version " +
-                                             std::to_string(int{version}) +
-                                             ", this node knows 1 only: read the key again"};
+    return Error{ErrorCode::unsupported,
+                 "the context has version " + std::to_string(int{version}) +
+                     ", but this node supports only version 1: read the key again"};
   if (reader.fixed<std::uint64_t>() != key_hash)
     return Error{ErrorCode::invalid_argument,
                  "the context belongs to another key: read this key and use its context"};

@@ -18,7 +18,7 @@ constexpr char parted_clock_version = 2;
 constexpr std::uint64_t boot_range_mark = DotSet::interval_count_max + 1;
 
 Error damaged_set() {
-  return {ErrorCode::corruption, "dot set: not in its canonical form, or cut short"};
+  return {ErrorCode::corruption, "dot set: truncated or not in canonical form"};
 }
 
 /// Reads one actor's name; `previous` is the one before it, node 0 at the start.

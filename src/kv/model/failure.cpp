@@ -6,10 +6,11 @@ namespace ouro::kv {
 namespace {
 
 constexpr const char* may_have_happened =
-    "the write may still take effect; read the key, or write it again";
+    "the write may still take effect; read the key, or retry the write";
 
 std::string count(std::size_t acknowledged, std::size_t needed) {
-  return " (" + std::to_string(acknowledged) + ", and it takes " + std::to_string(needed) + "): ";
+  return " (" + std::to_string(acknowledged) + " of " + std::to_string(needed) +
+         " required replicas): ";
 }
 
 Failure counted(FailureCode code, std::size_t acknowledged, std::size_t needed,
@@ -42,7 +43,7 @@ Failure strong_bucket(const std::string& bucket) {
 Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
   Failure failure = counted(FailureCode::quorum_not_met, acknowledged, needed, indeterminate);
   failure.detail =
-      "too few replicas answer" + count(acknowledged, needed) +
+      "quorum not met" + count(acknowledged, needed) +
       (indeterminate ? may_have_happened : "nothing was done; try again when more nodes are up");
   return failure;
 }
@@ -50,15 +51,15 @@ Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indete
 Failure too_late(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
   Failure failure = counted(FailureCode::timeout, acknowledged, needed, indeterminate);
   failure.detail =
-      "too few replicas answered in time" + count(acknowledged, needed) +
+      "timed out waiting for a quorum" + count(acknowledged, needed) +
       (indeterminate ? may_have_happened : "try again, or allow more time with ?timeout=");
   return failure;
 }
 
 Failure no_word(bool late) {
   Failure failure = counted(late ? FailureCode::timeout : FailureCode::quorum_not_met, 0, 0, true);
-  failure.detail = "the node that carries the write out ";
-  failure.detail.append(late ? "did not answer in time: " : "broke off: ")
+  failure.detail = "the node coordinating the write ";
+  failure.detail.append(late ? "did not respond in time: " : "disconnected: ")
       .append(may_have_happened);
   return failure;
 }

@@ -15,7 +15,7 @@ constexpr std::size_t bound_size_max = 64 * 1024;
 
 Error malformed() {
   return {ErrorCode::corruption,
-          "table clocks: a stream record is malformed; run ouro verify on this node"};
+          "table clocks: a stream record is malformed; run ouro engine verify on this node"};
 }
 
 void put_stretches(std::string& out, const std::vector<Stretch>& stretches) {
@@ -55,9 +55,9 @@ bool end_to_end(const std::vector<Stretch>& stretches) {
 Status check_version(Reader& reader) {
   const auto version = reader.fixed<char>();
   if (!reader.ok() || version == stream_version) return {};
-  return Error{ErrorCode::unsupported, "a stream record has version " +
-                                           std::to_string(int{version}) +
-                                           ", this build knows 1 only; start a later one"};
+  return Error{ErrorCode::unsupported,
+               "a stream record has version " + std::to_string(int{version}) +
+                   ", but this build supports only version 1; start a newer ouro"};
 }
 
 /// Do the keys of `inner` all lie in `outer`?

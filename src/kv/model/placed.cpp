@@ -25,11 +25,11 @@ Failure invalid(std::string detail) {
 
 std::optional<Failure> check_name(const KeyName& name) {
   if (name.bucket.empty() || name.bucket.size() > bucket_size_max)
-    return invalid("a bucket's name has 1 to " + std::to_string(bucket_size_max) + " bytes");
+    return invalid("a bucket name must have 1 to " + std::to_string(bucket_size_max) + " bytes");
   if (!std::ranges::all_of(name.bucket, is_bucket_character))
-    return invalid("a bucket's name has letters, digits, '.', '_' and '-' only");
+    return invalid("a bucket name may contain only letters, digits, '.', '_' and '-'");
   if (name.key.empty() || name.key.size() > key_size_max)
-    return invalid("a key has 1 to " + std::to_string(key_size_max) + " bytes");
+    return invalid("a key must have 1 to " + std::to_string(key_size_max) + " bytes");
   return std::nullopt;
 }
 
@@ -69,19 +69,19 @@ Result<ArcId> arc_for_replica(const cluster::View& view, Epoch epoch, std::strin
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return key.error();
   if (cluster::parent_of(n) == 0 || cluster::birth_of(n) > cluster::births_max)
-    return Error{ErrorCode::corruption, "a peer asked for a key with n = " + std::to_string(n)};
+    return Error{ErrorCode::corruption, "a peer requested a key with n = " + std::to_string(n)};
   // What was kept for this node before the bucket parted from others belongs to it all the same.
   const ArcId named{view.arc_of(key->token), n, view.ring().arc_count()};
   const ArcId arc = parted(view, named, data_key).value_or(named);
   if (epoch < view.changed_at(arc.arc))
     return Error{ErrorCode::stale_epoch,
-                 "the request is of epoch " + std::to_string(epoch) + ", and arc " +
-                     std::to_string(arc.arc) + " changed at " +
-                     std::to_string(view.changed_at(arc.arc)) + ": ask again at the newest epoch"};
+                 "the request has epoch " + std::to_string(epoch) + ", but arc " +
+                     std::to_string(arc.arc) + " changed at epoch " +
+                     std::to_string(view.changed_at(arc.arc)) + ": retry at the latest epoch"};
   if (!view.replicas(arc.arc, arc.n).contains(self))
     return Error{ErrorCode::stale_epoch,
-                 "this node is no replica of arc " + std::to_string(arc.arc) + " at epoch " +
-                     std::to_string(view.epoch()) + ": ask again at the newest epoch"};
+                 "this node is not a replica of arc " + std::to_string(arc.arc) + " at epoch " +
+                     std::to_string(view.epoch()) + ": retry at the latest epoch"};
   return arc;
 }
 

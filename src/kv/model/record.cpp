@@ -128,7 +128,7 @@ Status read_head(std::string_view head, SharedBytes values, bool dated, Object& 
     if (!strict.ok()) return damaged("a value's description is malformed");
     if (!object.live.empty() && sibling.dot <= object.live.back().dot)
       return damaged("values are out of order");
-    if (size > values.size()) return damaged("a value is cut short");
+    if (size > values.size()) return damaged("a value is truncated");
     sibling.value = values.part(0, size);
     values = values.part(size);
     object.live.push_back(std::move(sibling));
@@ -137,7 +137,7 @@ Status read_head(std::string_view head, SharedBytes values, bool dated, Object& 
   if (dated && !has_stamp_lead(object)) return damaged("version 3 without a stamp lead");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
-  if (!read_receipts(reader, object)) return damaged("what follows the dead dots is malformed");
+  if (!read_receipts(reader, object)) return damaged("the data after the dead dots is malformed");
   if (!values.empty()) return damaged("bytes follow the values");
   object.rest = std::move(*rest);
   return {};
@@ -200,9 +200,9 @@ Result<Object> decode_record(const SharedBytes& record) {
   const bool dated = version == dated_record_version;
   if (version != record_version && !dated)
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", this build knows 2 and 3 only"};
+                                             ", but this build supports only versions 2 and 3"};
   const std::string_view head = strict.text(record.size());
-  if (!strict.ok()) return damaged("the head is cut short");
+  if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
   Object object;
   const SharedBytes values = record.part(record.size() - reader.rest().size());

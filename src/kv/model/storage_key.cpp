@@ -29,8 +29,8 @@ std::optional<ArcId> read_arc(Reader& reader) {
 }
 
 Error malformed(std::string_view table) {
-  return {ErrorCode::corruption,
-          "table " + std::string(table) + ": a key is malformed; run ouro verify on this node"};
+  return {ErrorCode::corruption, "table " + std::string(table) +
+                                     ": a key is malformed; run ouro engine verify on this node"};
 }
 
 std::string arc_key(char tag, ArcId arc) {

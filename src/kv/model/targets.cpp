@@ -51,7 +51,8 @@ Outcome<std::size_t> checked_quorum(std::string_view name, std::optional<unsigne
   failure.code = FailureCode::invalid_argument;
   failure.detail = std::string(name) + " is " + std::to_string(size) + " but must be from 1 to " +
                    std::to_string(replicas) + ", the number of replicas of this key";
-  if (!requested) failure.detail += "; it is the bucket's setting, so change that";
+  if (!requested)
+    failure.detail += "; the value comes from the bucket's properties, so change it there";
   return failure;
 }
 
@@ -67,8 +68,7 @@ Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketPrope
   if (request.r && request.pr && *request.pr > *request.r) {
     Failure failure;
     failure.detail = "pr is " + std::to_string(*request.pr) + " and r is " +
-                     std::to_string(*request.r) +
-                     ", but primaries are counted among r: ask for a larger r";
+                     std::to_string(*request.r) + ", but pr must not exceed r: raise r or lower pr";
     return failure;
   }
   demands.r = std::max(demands.r, demands.pr);

@@ -31,7 +31,7 @@ Task<Message> answer_agree(RepairCollaborators with, Message request, Instant de
   Result<Agreement> agreement = Agreement();
   // To find a hint in the table means to walk over all that were delivered.
   if (!sealed)
-    agreement = Error{ErrorCode::stale_epoch, "this node has not heard of the seal yet"};
+    agreement = Error{ErrorCode::stale_epoch, "this node has not applied the seal yet"};
   else if (with.hints.reader().any())
     agreement->keeps_hints = true;
   else
@@ -58,7 +58,7 @@ Task<Message> answer_old_names(RepairCollaborators with, Message request, Instan
   if (!order) co_return refusal();
   Task<bool> reaching = reach_epoch(with.metadata, with.loop.clock(), order->epoch, deadline);
   const bool reached = co_await std::move(reaching);
-  Result<OldNames> names = Error{ErrorCode::stale_epoch, "this node is behind with the metadata"};
+  Result<OldNames> names = Error{ErrorCode::stale_epoch, "this node's metadata is behind"};
   if (reached) names = co_await with.repairs.old_names(std::move(*order));
   co_return encode_reply(names);
 }

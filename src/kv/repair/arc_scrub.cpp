@@ -224,7 +224,7 @@ Task<Result<Sums>> ArcScrub::look(SumsOrder order,
     auto adding = on_lane<SumsStep>(parts_.lane, std::move(work));
     Result<SumsStep> next = co_await std::move(adding);
     if (!next) co_return next.error();
-    if (closing_) co_return Error{ErrorCode::closed, "this node ends"};
+    if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
     co_await admit_in_pieces(parts_.governor, next->bytes);
     step = std::move(*next);
   } while (!step.next.empty());
@@ -236,11 +236,11 @@ void ArcScrub::report(ArcId arc, NodeId other, const Differences& differences) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const cluster::Node* const node = view->node(other);
   const std::string where =
-      " not the same here and on " + (node != nullptr ? node->name : "a removed node");
+      " different on this node and on " + (node != nullptr ? node->name : "a removed node");
   for (const std::string& key : differences.keys)
     tell(text_of(key) + " is" + where +
-         ", though both have seen the same writes: compare the two copies (/v1/debug/key), and "
-         "write the right value again");
+         ", although both have seen the same writes: compare the two copies (/v1/debug/key) and "
+         "write the correct value again");
   const std::uint64_t more = differences.count - differences.keys.size();
   if (more > 0)
     tell(std::to_string(more) + " more keys of arc " + std::to_string(arc.arc) + " are" + where);

@@ -78,8 +78,7 @@ Task<ArcScrub::Verdict> ArcScrub::prove_exchange(const Planted& planted) {
       was_silent = was_silent || !arrived;
       if (parts_.loop.clock().now() >= end) {
         if (was_silent) co_return std::nullopt;
-        co_return "a write planted on this node alone did not come to every owner of its arc: "
-                  "anti-entropy does not work (see GET /v1/anti-entropy)";
+        co_return "a canary write on this node did not reach every owner of its arc: anti-entropy is not working (see GET /v1/anti-entropy)";
       }
       co_await sleep_until(parts_.loop.clock(),
                            parts_.loop.clock().now() + parts_.schedule.interval);
@@ -116,7 +115,7 @@ Task<ArcScrub::Verdict> ArcScrub::prove_scrub(const Planted& planted) {
     const bool named = std::ranges::find(found.keys, planted.data_key) != found.keys.end();
     if (named || found.count > found.keys.size()) continue;
     if (found.complete)
-      co_return "a value that was changed behind its clock was not found: the scrub does not work";
+      co_return "a deliberately altered canary value was not detected: the scrub is not working";
     verdict.reset();
   }
   co_return verdict;

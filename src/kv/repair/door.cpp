@@ -48,7 +48,7 @@ Task<Status> RepairDoor::pause(bool paused) {
   control.action = paused ? RepairControl::Action::pause : RepairControl::Action::resume;
   const std::string silent = co_await everywhere(control);
   if (silent.empty()) co_return Status();
-  co_return Error{ErrorCode::unreachable, "not done by " + silent + ", who did not answer"};
+  co_return Error{ErrorCode::unreachable, "not completed on " + silent + ", which did not respond"};
 }
 
 Task<void> RepairDoor::run(std::optional<ring::Arc> arc) {

@@ -44,7 +44,8 @@ Word count_hints(engine::Db& db) {
 Task<Word> AntiEntropy::rests_of(ArcId arc) {
   if (parts_.home.settled(arc)) co_return std::uint64_t{0};
   if (!parts_.home.log_is_whole(arc))
-    co_return Error{ErrorCode::busy, "the marks of the arc's unsettled keys are on their way"};
+    co_return Error{ErrorCode::busy,
+                    "the markers of the arc's unsettled keys are still being written"};
   auto work = [&db = parts_.db, arc] { return hash_rests(db, arc); };
   auto hashing = on_lane<std::uint64_t>(parts_.lane, std::move(work));
   co_return co_await std::move(hashing);

@@ -97,7 +97,7 @@ KeyCopy not_heard(NodeId node, bool primary) {
   KeyCopy copy;
   copy.node = node;
   copy.primary = primary;
-  copy.error = "it did not answer in time";
+  copy.error = "it did not respond in time";
   return copy;
 }
 

@@ -45,15 +45,15 @@ std::optional<WallTime> ended(const KeyReport& report) {
 std::string why_empty(const KeyReport& report, const Count& copies) {
   std::string why = "none has a value: ";
   if (const std::optional<WallTime> seconds = ended(report))
-    return why + "the time to live of the last one ended " + std::to_string(*seconds) + " s ago";
-  why += "the key was deleted, the time to live of its value is over, or nobody ever wrote it";
-  return copies.silent > 0 ? why + ", or only those have it that did not answer" : why;
+    return why + "the last value expired " + std::to_string(*seconds) + " s ago";
+  why += "the key was deleted, has expired, or was never written";
+  return copies.silent > 0 ? why + ", or exists only on replicas that did not respond" : why;
 }
 
 std::string why_one(const KeyReport& report) {
   std::string why = "they agree on one value";
   if (report.lost.empty()) return why;
-  why += ": it was written last, and won against " + to_string(report.lost.front());
+  why += ": it is the latest write and superseded " + to_string(report.lost.front());
   const std::size_t more = report.lost.size() - 1;
   return more > 0 ? why + " and " + std::to_string(more) + " more" : why;
 }
@@ -62,24 +62,22 @@ std::string why_one(const KeyReport& report) {
 std::string why(const KeyReport& report, bool undelivered) {
   const Count copies = count(report.copies);
   std::string of = std::to_string(copies.answered) + " of " + std::to_string(copies.replicas) +
-                   " replicas answered";
-  if (copies.keepers > 0)
-    of +=
-        ", and nodes that keep writes for those that were away: " + std::to_string(copies.keepers);
+                   " replicas responded";
+  if (copies.keepers > 0) of += "; fallback nodes with hints: " + std::to_string(copies.keepers);
   of += "; ";
   if (undelivered)
     return of +
-           "what is kept is news to the replicas: until they have got it, a read shows it only if "
-           "it meets a node that keeps it";
-  if (copies.answered == 0) return "no replica answered: a read fails";
+           "the hints have not reached any replica yet: until they are delivered, a read returns "
+           "them only if it reaches a fallback node";
+  if (copies.answered == 0) return "no replica responded, so reads fail";
   if (copies.stale > 0)
     return of + std::to_string(copies.stale) +
-           " of them lack a write that another has, or still have a value that another knows to be "
-           "replaced: a read merges them and repairs those";
+           " of them missed a write or still have a superseded value: a read merges the copies and "
+           "repairs the stale ones";
   if (report.answer.empty()) return of + why_empty(report, copies);
   if (report.answer.size() > 1)
     return of + "they agree on " + std::to_string(report.answer.size()) +
-           " values that did not know of each other: write with the read's context to settle it";
+           " concurrent values: write with the context of a read to resolve them";
   return of + why_one(report);
 }
 

@@ -79,9 +79,9 @@ Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
     const Result<FoundKeys> found = co_await std::move(looking);
     if (!found) co_return found.error();
     for (const std::string& row : found->keys) {
-      if (closing_) co_return Error{ErrorCode::closed, "this node ends"};
+      if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
       if (parts_.with.metadata.view()->epoch() != view->epoch())
-        co_return Error{ErrorCode::stale_epoch, "the keys may have other owners by now"};
+        co_return Error{ErrorCode::stale_epoch, "the owners of the keys may have changed"};
       const Key key(view, {bucket, row.substr(prefix.size())});
       if (!is_first_living_owner(*view, key.arc, parts_.with.self)) continue;
       const Status moved = co_await move_key(key);
@@ -103,7 +103,7 @@ Task<Status> FormerKeys::move_key(const Key& key) {
   if (values.empty()) co_return Status();
   // The key is removed as a whole below, which must not take a value that is only hidden.
   if (shown(local->object.live, conflicts, time.steady).size() > values.size())
-    co_return Error{ErrorCode::busy, "the time by which a value has expired is not steady yet"};
+    co_return Error{ErrorCode::busy, "the clock used for expiry is not stable yet"};
   for (const Sibling* const value : values) {
     co_await with.governor.admit(value->value.size());
     const Outcome<void> written = co_await write_anew(key, *value);

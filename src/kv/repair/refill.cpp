@@ -39,7 +39,7 @@ Result<Dealt> read_row(engine::Db& db) {
   dealt.repairs = reader.fixed<std::uint64_t>();
   dealt.refilling = reader.fixed<std::uint8_t>() != 0;
   if (!reader.finished())
-    return Error{ErrorCode::corruption, "table clocks: the note of the last repair is malformed"};
+    return Error{ErrorCode::corruption, "table clocks: the record of the last repair is malformed"};
   return dealt;
 }
 
@@ -160,7 +160,7 @@ Task<Status> refill_after_repair(RepairedNode node) {
     }
   }
   if (node.closing)
-    co_return Error{ErrorCode::closed, "the node ends before it has its data again"};
+    co_return Error{ErrorCode::closed, "the node shut down before its data was rebuilt"};
   dealt->refilling = false;
   co_return co_await write_row_patiently(node, *dealt);
 }

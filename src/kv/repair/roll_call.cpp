@@ -72,7 +72,7 @@ Task<Status> RollCall::call(std::shared_ptr<const cluster::View> view) {
     const Instant deadline = with.loop.clock().now() + rounds_to_answer(*view) * parts_.round;
     const Status level = co_await with.hints.sync(with.self, deadline);
     if (!level) co_return level;
-    if (closing_) co_return Error{ErrorCode::closed, "this node ends"};
+    if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
   }
   parts_.horizon.heard_all(then);
   co_return co_await parts_.former_keys.move_all(std::move(view));

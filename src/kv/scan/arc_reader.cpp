@@ -68,7 +68,7 @@ LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) {
 Failure changed() {
   Failure failure;
   failure.code = FailureCode::stale_epoch;
-  failure.detail = "the cluster changed while the keys were read: try again";
+  failure.detail = "the cluster changed during the scan: try again";
   failure.retryable = true;
   return failure;
 }

@@ -29,15 +29,15 @@ Result<std::string> open_versioned_cursor(std::string_view token, std::uint64_t 
   bytes->resize(size);
   if (cursor_hash(*bytes, kind) != checksum) return damaged_cursor();
   if (const char version = bytes->front(); version < cursor_version || version > newest)
-    return Error{ErrorCode::unsupported,
-                 "the cursor is of version " + std::to_string(int{version}) +
-                     ", this node knows up to " + std::to_string(int{newest}) +
-                     ": begin without a cursor"};
+    return Error{ErrorCode::unsupported, "the cursor has version " + std::to_string(int{version}) +
+                                             ", but this node supports only up to " +
+                                             std::to_string(int{newest}) +
+                                             ": start without a cursor"};
   return bytes;
 }
 
 Error damaged_cursor() {
-  return {ErrorCode::corruption, "the cursor is damaged: send it exactly as it was given"};
+  return {ErrorCode::corruption, "the cursor is malformed: send it exactly as it was returned"};
 }
 
 }  // namespace ouro::kv

@@ -152,7 +152,7 @@ Result<Page> read_kept(engine::Db& db, const cluster::View& view, const PageOrde
         if (!inside || !wanted(hint->data_key)) continue;
         bytes += rows->value().size();
         if (bytes > limits.visited_bytes)
-          return Error{ErrorCode::busy, "too much is kept for other nodes to be listed"};
+          return Error{ErrorCode::busy, "too many scan pages are buffered for other nodes"};
         Kept& kept = keys[hint->data_key];
         merge(kept.object, kept.seen, hint->frame);
       }

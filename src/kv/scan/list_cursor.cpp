@@ -37,8 +37,8 @@ Result<ListCursor> decode_cursor(std::string_view token, const List& request) {
   cursor.by_key = reader.fixed<char>() != 0;
   if (reader.fixed<std::uint32_t>() != name_of(request))
     return Error{ErrorCode::invalid_argument,
-                 "the cursor belongs to another list: keep bucket, prefix, start, end and reverse "
-                 "as they were, or begin without a cursor"};
+                 "the cursor belongs to another scan: keep bucket, prefix, start, end and reverse "
+                 "unchanged, or start without a cursor"};
   cursor.generation = reader.varint();
   cursor.position = reader.sized();
   const bool is_place = cursor.by_key || cursor.position.size() >= sizeof(ring::Token);

@@ -27,25 +27,25 @@ std::optional<Failure> check_list(const List& request) {
   if (request.limit < 1 || request.limit > list_limit_max)
     return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max));
   if (request.reverse && request.order == ListOrder::token)
-    return invalid_request("only a list in the order of its keys can be reversed");
+    return invalid_request("reverse requires order=key");
   return std::nullopt;
 }
 
 Failure too_many_keys() {
   return invalid_request("the bucket has more than " + std::to_string(sorted_keys_max) +
-                         " keys, and not all nodes that answer know their order: ask with "
-                         "order=token, or without partial=1, or later");
+                         " keys, and the key index is not ready on all responding nodes: use "
+                         "order=token, omit partial=1, or retry later");
 }
 
 Failure too_busy() {
   return local_failure(
-      {ErrorCode::busy, "too many lists are under way on this node: try again later"});
+      {ErrorCode::busy, "too many scans are in progress on this node: try again later"});
 }
 
 Failure dropped() {
   Failure failure;
   failure.code = FailureCode::cursor_too_old;
-  failure.detail = "the bucket was dropped since the list began: begin without a cursor";
+  failure.detail = "the bucket was dropped during the scan: start without a cursor";
   return failure;
 }
 

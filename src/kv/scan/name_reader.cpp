@@ -45,7 +45,7 @@ Task<void> ask(Collaborators with, NodeId node, NameOrder order, Instant deadlin
 Failure changed() {
   Failure failure;
   failure.code = FailureCode::stale_epoch;
-  failure.detail = "the cluster changed while the keys were read: try again";
+  failure.detail = "the cluster changed during the scan: try again";
   failure.retryable = true;
   return failure;
 }

@@ -201,7 +201,7 @@ Result<NamePage> read_names(engine::Db& db, const NameOrder& order, const NameLi
   const Result<bool> indexed = is_indexed(db, options);
   if (!indexed) return indexed.error();
   if (!*indexed)
-    return Error{ErrorCode::unsupported, "not all keys of this node are in the order of names yet"};
+    return Error{ErrorCode::unsupported, "the key index of this node is not complete yet"};
   NameRows names(db, order, options);
   PageMaker page(db, order, limits, options);
   return order.backwards ? read_backwards(names, page, order)

@@ -86,7 +86,7 @@ Message encode_names(const Result<NamePage>& page) {
 
 Result<NamePage> decode_names(const Message& message) {
   if (is(message, MessageKind::refused))
-    return Error{ErrorCode::unsupported, "a node does not list by name yet"};
+    return Error{ErrorCode::unsupported, "a node does not support scans in key order yet"};
   if (!is(message, ScanKind::names_reply)) return malformed(message);
   Reader head(message.meta);
   StrictReader strict(head);

@@ -6,7 +6,7 @@ namespace ouro::kv {
 namespace {
 
 Error stale(const std::string& what) {
-  return {ErrorCode::stale_epoch, what + ": ask again at the newest epoch"};
+  return {ErrorCode::stale_epoch, what + ": retry at the latest epoch"};
 }
 
 }  // namespace

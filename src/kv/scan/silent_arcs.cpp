@@ -45,9 +45,9 @@ std::string silent_arcs(const cluster::View& view, unsigned family,
     const cluster::Node* const known = view.node(node);
     return known != nullptr ? known->name : "node " + std::to_string(to_integer(node));
   };
-  return "too few owners answer for " + std::to_string(arcs.size()) + " of " +
+  return "too few replicas responded for " + std::to_string(arcs.size()) + " of " +
          std::to_string(view.ring().arc_count()) + " arcs (" + listed(arcs, number) +
-         "), so keys may be missing: " + listed(silent, title) + " did not answer";
+         "), so keys may be missing: " + listed(silent, title) + " did not respond";
 }
 
 }  // namespace ouro::kv

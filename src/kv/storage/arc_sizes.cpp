@@ -41,7 +41,7 @@ std::uint64_t scaled(std::uint64_t bytes, std::uint64_t covered, std::uint64_t w
 }
 
 Error malformed() {
-  return {ErrorCode::corruption, "a peer's sizes of arcs do not decode: is it of another version?"};
+  return {ErrorCode::corruption, "cannot decode a peer's arc sizes: it may run another version"};
 }
 
 void put_sizes(std::string& body, const SizeByArc& sizes) {

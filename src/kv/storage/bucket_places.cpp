@@ -149,7 +149,7 @@ Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::Vie
     Reader reader(rows->key().substr(1));
     const std::string bucket(reader.sized());
     const std::uint64_t generation = reader.varint();
-    if (!reader.ok()) return Error{ErrorCode::corruption, "a row of places does not decode"};
+    if (!reader.ok()) return Error{ErrorCode::corruption, "cannot decode a bucket placement row"};
     const bool is_known = !names.empty() && names.back() == bucket;
     const bool is_internal = bucket.starts_with(".ouro-");  // such as the canary's
     if (!is_known && !is_internal && generation >= view.bucket(bucket).generation)

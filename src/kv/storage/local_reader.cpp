@@ -41,7 +41,7 @@ Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key
   if (!rows) return rows.error();
   // What was cut in two since has no rows under this name.
   if (arc.bits < newest_bits_.load())
-    return Error{ErrorCode::stale_epoch, "the cluster has more arcs now: ask again"};
+    return Error{ErrorCode::stale_epoch, "the number of arcs has changed: try again"};
 
   LocalObject local;
   if (rows->object) {

@@ -54,7 +54,7 @@ Result<NameEntry> decode_name(std::string_view value) {
   entry.token = reader.big64();
   if (!reader.rest().empty()) entry.expires = reader.varint();
   if (!reader.finished())
-    return Error{ErrorCode::corruption, "table names: a row does not say where its key lies"};
+    return Error{ErrorCode::corruption, "table names: a row lacks the location of its key"};
   return entry;
 }
 

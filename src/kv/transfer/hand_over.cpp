@@ -47,7 +47,8 @@ Status check_heir(const Heir& heir, const PullOrder& order) {
   if (known && view.changed_at(arc.arc) == order.epoch &&
       view.replicas(arc.arc, arc.n).contains(heir.self))
     return {};
-  return Error{ErrorCode::stale_epoch, "the nodes do not agree on who owns the arc: ask again"};
+  return Error{ErrorCode::stale_epoch,
+               "the nodes do not agree on the owners of the arc: try again"};
 }
 
 Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
@@ -96,7 +97,7 @@ Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant 
   const Result<Pulled> pulled = co_await heir.homes.pull(*order, &source_failed);
   Status taken;
   if (pulled && pulled->stream_needed)
-    taken = Error{ErrorCode::busy, "the dot log does not tell what is missing"};
+    taken = Error{ErrorCode::busy, "the dot log cannot identify the missing writes"};
   // What the source cannot read no later try will bring.
   if (!pulled && source_failed && pulled.error().code == ErrorCode::corruption)
     heir.statistics.hand_overs_damaged.add();

@@ -185,7 +185,7 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
     } else if (source_failed) {
       owners.failed(source, pulled.error());
       std::string& problem = under_way_[arc.arc].problem;
-      if (problem.empty()) problem = "does without " + owners.missing();
+      if (problem.empty()) problem = "continuing without " + owners.missing();
     } else {
       co_return pulled.error();
     }

@@ -20,7 +20,7 @@ OldOwners::OldOwners(const cluster::State& state, const cluster::LivenessView& l
     if (is_here) {
       ++told_;
     } else if (seen != nullptr && seen->state == cluster::swim::State::dead) {
-      missing_.push_back({name_of(node), "it looks dead"});
+      missing_.push_back({name_of(node), "it is marked down"});
     } else {
       present_.push_back(node);
     }
@@ -52,7 +52,7 @@ Status OldOwners::enough() const {
   if (may_tell < needed) return waits_for(needed - may_tell);
   if (silent_.empty()) return {};
   return Error{ErrorCode::unreachable,
-               "asks again, for it may have what no other has: " + text_of(silent_)};
+               "retrying a node that may hold the only copy of some writes: " + text_of(silent_)};
 }
 
 Error OldOwners::waits_for(std::size_t wanted) const {
@@ -61,10 +61,10 @@ Error OldOwners::waits_for(std::size_t wanted) const {
   std::string names;
   for (const Missing& node : missing_) names += " " + node.name;
   return {ErrorCode::unreachable,
-          "waits for " + some + missing() + ": acknowledged writes may be on " +
+          "waiting for " + some + missing() + ": acknowledged writes may exist on only " +
               std::to_string(all_ + 1 - to_meet_) + " of " + std::to_string(all_) +
-              " replicas alone. Bring " + them + " back, or give " + them +
-              " up for good: ouro cluster lost" + names};
+              " replicas. Bring " + them + " back, or declare " + them +
+              " lost: ouro cluster lost" + names};
 }
 
 }  // namespace ouro::kv

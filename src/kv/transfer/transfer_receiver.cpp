@@ -88,15 +88,15 @@ DotSet take_passed(Chunk& chunk) {
 /// A chunk must lie in its arc and behind its start, whatever its sender believes.
 Status check_chunk(const Chunk& chunk, const engine::Range& arc, const std::string& start,
                    const DotSet& missing) {
-  if (!chunk.end.empty() && chunk.end <= start) return bad_chunk("it leads backwards");
+  if (!chunk.end.empty() && chunk.end <= start) return bad_chunk("its position moves backwards");
   if (!chunk.end.empty() && !arc.end.empty() && chunk.end > arc.end)
-    return bad_chunk("it leads out of the arc");
+    return bad_chunk("its position is outside the arc");
   for (const ChunkEntry& entry : chunk.entries) {
     const bool elsewhere = entry.data_key.empty() && entry.size == 0 && start.empty();
     const bool inside = entry.data_key >= arc.start && entry.data_key >= start &&
                         (arc.end.empty() || entry.data_key < arc.end);
     if (!inside && !elsewhere) return bad_chunk("a key does not belong in it");
-    if (!missing.covers(entry.names)) return bad_chunk("it names dots that were not asked for");
+    if (!missing.covers(entry.names)) return bad_chunk("it contains dots that were not requested");
   }
   return {};
 }
@@ -150,7 +150,7 @@ Task<Result<Pulled>> TransferReceiver::pull(PullOrder order, bool* source_failed
     const Instant again = parts_.clock.now() + pause;
     if (again >= pull.order.deadline || again - pull.heard >= patience)
       co_return Error{ErrorCode::timeout,
-                      "the arc did not come in time; at last: " + ended.error().message};
+                      "the arc transfer timed out; last error: " + ended.error().message};
     co_await sleep_until(parts_.clock, again);
   }
   // Not waited for long: a session that is not closed ends by itself.
@@ -327,7 +327,7 @@ Task<Status> TransferReceiver::take_differences(Pull& pull, DotSet clock, DotSet
 
 Task<Result<Chunk>> TransferReceiver::fetch(Pull& pull, std::string start) {
   const ChunkOrder order{pull.order.arc, pull.session, std::move(start)};
-  Error last{ErrorCode::timeout, "no chunk came"};
+  Error last{ErrorCode::timeout, "no chunk was received"};
   for (unsigned attempt = 0; attempt < attempts_for_a_chunk; ++attempt) {
     const Result<Message> reply = co_await ask(pull, encode(order));
     Result<Chunk> chunk = reply ? decode_chunk_reply(*reply) : Result<Chunk>(reply.error());
@@ -350,7 +350,7 @@ Task<Result<Chunk>> TransferReceiver::fetch(Pull& pull, std::string start) {
 
 // Nobody may wait for an arc's data any more, while its source is asked again and again.
 Status TransferReceiver::check_wanted(const PullOrder& order) const {
-  if (ending_) return Error{ErrorCode::closed, "this node ends"};
+  if (ending_) return Error{ErrorCode::closed, "this node is shutting down"};
   if (parts_.metadata.view()->changed_at(order.arc.arc) > order.epoch)
     return Error{ErrorCode::stale_epoch, "the arc has changed since the transfer began"};
   return {};
@@ -360,8 +360,7 @@ Task<Result<Message>> TransferReceiver::ask(Pull& pull, Message request) {
   const Status wanted = check_wanted(pull.order);
   if (!wanted) co_return wanted.error();
   const Instant deadline = std::min(pull.order.deadline, parts_.clock.now() + answer_within);
-  if (parts_.clock.now() >= deadline)
-    co_return Error{ErrorCode::timeout, "the time for the transfer is over"};
+  if (parts_.clock.now() >= deadline) co_return Error{ErrorCode::timeout, "the transfer timed out"};
   Result<Message> reply =
       co_await parts_.peers.call(pull.order.source, PeerLane::bulk, std::move(request), deadline);
   const Instant now = parts_.clock.now();
@@ -398,7 +397,7 @@ Task<Result<Content>> TransferReceiver::content(ArcId arc) {
     auto adding = on_lane<ContentSum>(parts_.lane, std::move(work));
     Result<ContentSum> sum = co_await std::move(adding);
     if (!sum) co_return sum.error();
-    if (ending_) co_return Error{ErrorCode::closed, "this node ends"};
+    if (ending_) co_return Error{ErrorCode::closed, "this node is shutting down"};
     co_await parts_.governor.admit(sum->bytes - content.sum.bytes);
     content.sum = std::move(*sum);
   } while (!content.sum.next.empty());

@@ -26,8 +26,8 @@ namespace {
 constexpr std::size_t charged_most = std::size_t{1} << 20;
 
 Error gone(std::uint64_t session) {
-  return {ErrorCode::not_found, "this node knows no transfer session " + std::to_string(session) +
-                                    " (any more): open another"};
+  return {ErrorCode::not_found,
+          "this node has no transfer session " + std::to_string(session) + ": open a new one"};
 }
 
 /// What a round reads before its first chunk.
@@ -91,7 +91,7 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
     return entry.second->receiver == from && entry.second->arc == order.arc;
   });
   if (sessions_.size() >= parts_.limits.sessions)
-    co_return Error{ErrorCode::busy, "this node serves as many transfers as it may"};
+    co_return Error{ErrorCode::busy, "this node has reached its limit of outgoing transfers"};
   const auto session = std::make_shared<Session>();
   session->receiver = from;
   session->arc = order.arc;
@@ -113,7 +113,7 @@ Task<Result<Round>> TransferSource::begin_round(NodeId from, RoundOrder order) {
   if (!found) co_return found.error();
   const SessionPointer session = *found;
   if (!order.full && !parts_.home.log_is_whole(order.arc))
-    co_return Error{ErrorCode::busy, "the dot log of the arc is being cut in two"};
+    co_return Error{ErrorCode::busy, "the dot log of the arc is being split"};
   session->at = ArcSnapshot();
   session->difference.reset();
   // Only what is durable is shown (R7), and the clock is the one in the snapshot: one in memory

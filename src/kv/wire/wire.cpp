@@ -29,8 +29,9 @@ template <class Proto>
 Result<Proto> unpack(MessageKind kind, const Message& message) {
   Proto proto;
   if (message.kind != static_cast<std::uint16_t>(kind) || !proto.ParseFromString(message.meta))
-    return Error{ErrorCode::corruption, "a peer's message of kind " + std::to_string(message.kind) +
-                                            " does not decode: are both nodes of one version?"};
+    return Error{ErrorCode::corruption,
+                 "a peer's message of kind " + std::to_string(message.kind) +
+                     " cannot be decoded: check that both nodes run compatible versions"};
   return proto;
 }
 
@@ -185,7 +186,7 @@ Result<ApplyOrder> decode_apply(const Message& message) {
   const Result<DotSet> names = dots_of(proto->names());
   if (!names) return names.error();
   if (names->dot_count() > names_max)
-    return Error{ErrorCode::corruption, "a peer's frame names too many dots"};
+    return Error{ErrorCode::corruption, "a peer's frame contains too many dots"};
   for (const Interval& interval : names->intervals())
     for (std::uint64_t counter = interval.first; counter <= interval.last; ++counter)
       order.frame.names.push_back({interval.actor, counter});

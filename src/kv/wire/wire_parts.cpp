@@ -14,8 +14,9 @@ constexpr auto last_error_code = static_cast<std::uint64_t>(ErrorCode::not_leade
 }  // namespace
 
 Error malformed(const Message& message) {
-  return {ErrorCode::corruption, "a peer's message of kind " + std::to_string(message.kind) +
-                                     " does not decode: are both nodes of one version?"};
+  return {ErrorCode::corruption,
+          "a peer's message of kind " + std::to_string(message.kind) +
+              " cannot be decoded: check that both nodes run compatible versions"};
 }
 
 SharedBytes attachment_of(const Message& message) {

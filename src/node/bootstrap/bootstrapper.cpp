@@ -82,8 +82,8 @@ Status Bootstrapper::claim_directory() {
   const bool alone = parts_.config.founding && founder_count(parts_.config) == 1;
   if (*used && !alone)
     return Error{ErrorCode::denied,
-                 "the directory has data/ of a node that has run, but no identity in meta/: start "
-                 "with an empty --data-dir and --join, and let this node take the old one's place "
+                 "the directory has data/ from an earlier run, but no identity in meta/: start "
+                 "with an empty --data-dir and --join, then replace the old node with this one "
                  "(ouro cluster replace)"};
   const auto stored = read_founding_record(*parts_.storage.meta);
   if (!stored) return stored.error();
@@ -159,7 +159,7 @@ Task<Result<cluster::Identity>> Bootstrapper::repeat_until_admitted() {
     if (!woken_) co_await timer_->wait_until(loop_.clock().now() + interval + jitter);
     woken_ = false;
   }
-  co_return Error{ErrorCode::closed, "the node ends before it became a member"};
+  co_return Error{ErrorCode::closed, "the node shut down before it became a member"};
 }
 
 Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
@@ -221,8 +221,8 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_proposing(FoundingStep step) {
   const std::optional<NodeId> node = record_.accepted_as();
   if (!node || !record_.accepted) {
     log_waiting(
-        "the cluster was founded without this directory: start the other founders, or empty the "
-        "data directories of all founders to found a new cluster");
+        "the cluster was bootstrapped without this directory: start the other founders, or empty "
+        "the data directories of all founders to bootstrap a new cluster");
     co_return Outcome();
   }
   const cluster::Founding& founding = *record_.accepted;
@@ -287,8 +287,8 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_joining(std::vector<Seed> members)
   const char* const advice =
       member_exists ? ". The cluster may have no metadata leader: start a majority of its voters, "
                       "or, if they are lost, see `ouro cluster recover --help`"
-                    : ". If no cluster exists yet, found a cluster: start all of its N "
-                      "nodes with --bootstrap-expect N, or one of them without --join";
+                    : ". If no cluster exists yet, bootstrap a cluster: start all of its N nodes "
+                      "with --bootstrap-expect N, or one of them without --join";
   log_waiting("no member has admitted this node: " + error.message + advice);
   co_return Outcome();
 }

@@ -39,7 +39,7 @@ std::string entry_objection(const PeerReport& report, const FoundingRecord& own)
   return fmt::format(
       "the data directory is empty, but the cluster at {} knows this node as node {}, which has "
       "run before. If its disk is not mounted, mount it. If its data is lost, start this node with "
-      "--join under a new name and let it take the old one's place (ouro cluster replace)",
+      "--join under a new name and replace the old node with it (ouro cluster replace)",
       address_text(report.place), to_integer(record.node));
 }
 
@@ -208,7 +208,7 @@ FoundingStep next_founding_step(const NodeConfig& config, const NodeDescription&
     if (!record.cluster_seen) return step_towards_founding(config, self, reports);
     return step_with_reason(FoundingAction::wait,
                             "the cluster exists, but no member responds: start one, or empty the "
-                            "data directories of all founders to found a new cluster");
+                            "data directories of all founders to bootstrap a new cluster");
   }
   std::ranges::stable_sort(members, std::ranges::greater(), &PeerReport::epoch);
   const bool all_respond = responding_founders(self, reports) >= founder_count(config);

@@ -12,8 +12,8 @@ namespace {
 
 Error runs_twice(NodeId node, const Seed& other) {
   return {ErrorCode::denied,
-          fmt::format("node {} runs already, at {}: was its data directory copied? Stop one of the "
-                      "two; a copy must join with an empty --data-dir",
+          fmt::format("node {} is already running at {}: its data directory may have been copied. "
+                      "Stop one of the two; a copy must join with an empty --data-dir",
                       to_integer(node), address_text(other))};
 }
 

@@ -85,7 +85,7 @@ Task<void> StrongSupervisor::run() {
     woken_ = false;
     const Status done = co_await step();
     if (!done && !closing_ && problem_.empty() && needs_database())
-      spdlog::warn("msg=\"the shard replicas of this node are not in order\" cause={:?}",
+      spdlog::warn("msg=\"the shard replicas of this node are unavailable\" cause={:?}",
                    done.error().message);
     problem_ = done ? std::string() : done.error().message;
     if (!closing_ && (!done || !woken_))

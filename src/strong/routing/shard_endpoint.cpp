@@ -87,7 +87,7 @@ Task<ShardReply> ShardEndpoint::pass_barrier(EpochBarrier barrier, Instant deadl
   Clock& clock = parts_.loop.clock();
   while (parts_.metadata.view()->epoch() < barrier.epoch) {
     if (clock.now() + barrier_poll >= deadline)
-      co_return ShardReply{Error{ErrorCode::timeout, "it is behind with the cluster metadata"}};
+      co_return ShardReply{Error{ErrorCode::timeout, "its cluster metadata is behind"}};
     co_await sleep_until(clock, clock.now() + barrier_poll);
   }
   if (!barrier.drain) co_return ShardReply();

@@ -55,7 +55,7 @@ TEST_CASE("a replica that lacks a write is stale, and a read repairs it") {
   CHECK(report.answer == std::vector{first});
   CHECK_FALSE(report.copies[0].stale);
   CHECK(report.copies[1].stale);
-  CHECK(says(report, "1 of them lack a write"));
+  CHECK(says(report, "1 of them missed a write"));
 }
 
 // It was once denied: "deleted, or nobody ever wrote it".
@@ -64,8 +64,8 @@ TEST_CASE("a value that only others keep for the replicas exists") {
       explained({copy(n1, {}, {}), copy(n2, {}, {}), kept(n3, {first}, {first})});
   CHECK(report.answer == std::vector{first});
   CHECK_FALSE(report.copies[2].stale);
-  CHECK(says(report, "2 of 2 replicas answered, and nodes that keep writes"));
-  CHECK(says(report, "what is kept is news to the replicas"));
+  CHECK(says(report, "2 of 2 replicas responded; fallback nodes with hints"));
+  CHECK(says(report, "the hints have not reached any replica yet"));
 }
 
 TEST_CASE("what others keep changes nothing where the replicas have seen it") {
@@ -89,7 +89,7 @@ TEST_CASE("a value whose time to live is over is said to have ended, not to be d
   explain(report);
   CHECK(report.answer.empty());
   CHECK_FALSE((report.copies[0].stale || report.copies[1].stale));
-  CHECK(says(report, "the time to live of the last one ended 10 s ago"));
+  CHECK(says(report, "the last value expired 10 s ago"));
 }
 
 TEST_CASE("where the last writer wins the value that lost is named") {
@@ -99,14 +99,14 @@ TEST_CASE("where the last writer wins the value that lost is named") {
   explain(report);
   CHECK(report.answer == std::vector{second});
   CHECK(report.lost == std::vector{first});
-  CHECK(says(report, "won against " + to_string(first)));
+  CHECK(says(report, "superseded " + to_string(first)));
 }
 
 TEST_CASE("nobody is said to have no value who was not heard") {
   CHECK(says(explained({copy(n1, {}, {first}), copy(n2, {}, {first})}),
-             "deleted, the time to live of its value is over, or nobody ever wrote it"));
-  CHECK(says(explained({copy(n1, {}, {first}), silent(n2)}), "that did not answer"));
-  CHECK(says(explained({silent(n1), silent(n2)}), "a read fails"));
+             "deleted, has expired, or was never written"));
+  CHECK(says(explained({copy(n1, {}, {first}), silent(n2)}), "that did not respond"));
+  CHECK(says(explained({silent(n1), silent(n2)}), "reads fail"));
 }
 
 }  // namespace

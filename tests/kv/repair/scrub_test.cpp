@@ -257,7 +257,7 @@ TEST_CASE("the canary says so when anti-entropy brings nothing", "[repair]") {
   for (const NodeId id : Scrubbed::all) t.host(id).repair().pause(true);
   t.scheduler.run_for(20min);
   REQUIRE_FALSE(t.findings().empty());
-  CHECK(t.findings().front().find("anti-entropy does not work") != std::string::npos);
+  CHECK(t.findings().front().find("anti-entropy is not working") != std::string::npos);
 }
 
 TEST_CASE("while an owner is away the canary proves it of those that are there", "[repair]") {

@@ -25,11 +25,13 @@ std::size_t both(ring::Arc, std::size_t owners) { return owners; }
 TEST_CASE("a list that cannot be read names the arcs, and who is silent") {
   const cluster::View view = sixteen_arcs();
   CHECK(silent_arcs(view, 2, both, [](NodeId node) { return node != n3; }) ==
-        "too few owners answer for 8 of 16 arcs (7, 8, 9, 10, 11, 12, 13 and 14), so keys may be "
-        "missing: node 3 did not answer");
+        "too few replicas responded for 8 of 16 arcs (7, 8, 9, 10, 11, 12, 13 and 14), so keys may "
+        "be "
+        "missing: node 3 did not respond");
   CHECK(silent_arcs(view, 2, both, [](NodeId) { return false; }) ==
-        "too few owners answer for 16 of 16 arcs (0, 1, 2, 3, 4, 5, 6, 7 and 8 more), so keys may "
-        "be missing: n1, n2 and node 3 did not answer");
+        "too few replicas responded for 16 of 16 arcs (0, 1, 2, 3, 4, 5, 6, 7 and 8 more), so keys "
+        "may "
+        "be missing: n1, n2 and node 3 did not respond");
 }
 
 }  // namespace

@@ -96,7 +96,7 @@ std::string cluster_document(WallTime as_of, const std::vector<NodeDocument>& no
       entry.update(own);
     } else {
       entry["stale"] = true;
-      entry["error"] = document.error.empty() ? "its answer is damaged" : document.error;
+      entry["error"] = document.error.empty() ? "its response is malformed" : document.error;
     }
     entries.push_back(std::move(entry));
   }

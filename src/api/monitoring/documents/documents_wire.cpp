@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint8_t format = 1;
 constexpr std::uint64_t parameters_max = 100;
 
-Error damaged() { return {ErrorCode::corruption, "a request for a document is damaged"}; }
+Error damaged() { return {ErrorCode::corruption, "malformed document request"}; }
 
 Message message_of(DocumentKind kind) {
   Message message;
@@ -51,7 +51,7 @@ Message encode_document(const Result<std::string>& text, WallTime as_of) {
   if (!text) {
     put_sized(message.meta, text.error().message);
   } else if (text->size() > document_size_max) {
-    put_sized(message.meta, "its answer is too long: ask for less of it");
+    put_sized(message.meta, "its response is too large: request less data");
   } else {
     put_sized(message.meta, "");
     message.attachment.emplace_back(*text);
@@ -67,7 +67,7 @@ NodeDocument decode_document(std::string node, const Message& message) {
   document.as_of = reader.fixed<WallTime>();
   document.error = std::string(reader.sized());
   if (!understood || !reader.ok()) {
-    document.error = "it did not understand: does it run another version?";
+    document.error = "it did not recognize the request and may run another version";
   } else if (document.error.empty() && !message.attachment.empty()) {
     document.text = std::string(message.attachment.front().view());
   }

@@ -14,7 +14,7 @@ namespace {
 std::string_view words(ErrorCode code) {
   switch (code) {
     case ErrorCode::timeout:
-      return "no answer in time";
+      return "no response in time";
     case ErrorCode::busy:
       return "busy";
     default:

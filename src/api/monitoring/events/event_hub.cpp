@@ -94,8 +94,8 @@ Task<Status> EventHub::follow_here(std::shared_ptr<EventQueue> queue,
   forget_gone();
   if (clients_.size() >= clients_max)
     co_return Error{ErrorCode::busy,
-                    "as many clients follow this node's events as may: ask "
-                    "another node, or GET /v1/overview now and then"};
+                    "this node has reached its limit of event stream clients: use another node, or "
+                    "poll GET /v1/overview"};
   clients_.push_back({queue, std::move(executor)});
   send(clients_.back(), beginning(last_id));
   co_return Status();

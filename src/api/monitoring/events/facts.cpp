@@ -22,7 +22,7 @@ class Comparison {
     leader();
     if (after_.hints_dropped > before_.hints_dropped)
       say("hints", {},
-          fmt::format("{} writes kept for absent nodes were given up, for too many waited",
+          fmt::format("hints dropped because the hint store was full: {}",
                       after_.hints_dropped - before_.hints_dropped));
     return std::move(facts_);
   }
@@ -36,13 +36,13 @@ class Comparison {
     for (const auto& [id, member] : after_.state->members) {
       const cluster::Member* const known = cluster::member(*before_.state, id);
       if (known == nullptr)
-        say("joined", member.name, member.name + " became a member");
+        say("joined", member.name, member.name + " joined the cluster");
       else if (known->run != 0 && known->run != member.run)
-        say("restart", member.name, member.name + " was started again");
+        say("restart", member.name, member.name + " restarted");
     }
     for (const auto& [id, member] : before_.state->members)
       if (!after_.state->members.contains(id))
-        say("left", member.name, member.name + " is no member any more");
+        say("left", member.name, member.name + " is no longer a member");
   }
 
   void liveness() {
@@ -53,11 +53,11 @@ class Comparison {
       if (was == member.state || named == nullptr) continue;
       const std::string& name = named->name;
       if (member.state == State::alive)
-        say("alive", name, name + " answers again");
+        say("alive", name, name + " is up again");
       else if (member.state == State::suspect)
-        say("suspect", name, name + " does not answer: it may be dead");
+        say("suspect", name, name + " is not responding and may be down");
       else
-        say("dead", name, name + " is taken for dead");
+        say("dead", name, name + " is marked down");
     }
   }
 
@@ -70,8 +70,8 @@ class Comparison {
 
   void change() {
     const bool ran = before_.state->change.has_value(), runs = after_.state->change.has_value();
-    if (!ran && runs) say("plan", {}, "arcs begin to move to their new owners");
-    if (ran && !runs) say("plan", {}, "all arcs are with their new owners");
+    if (!ran && runs) say("plan", {}, "rebalancing started: arcs are moving to their new owners");
+    if (ran && !runs) say("plan", {}, "rebalancing finished: all arcs are on their new owners");
   }
 
   void leader() {
@@ -80,7 +80,7 @@ class Comparison {
     if (named == nullptr)
       say("leader", {}, "the metadata group has no leader");
     else
-      say("leader", named->name, named->name + " leads the metadata group");
+      say("leader", named->name, named->name + " is the metadata leader");
   }
 
   const ClusterMoment& before_;

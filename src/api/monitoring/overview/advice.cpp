@@ -71,10 +71,9 @@ class Rules {
   void arcs() {
     if (now_.arcs.unavailable == 0) return;
     say(Severity::critical, "arcs_unavailable",
-        fmt::format(
-            "{} of {} arcs have lost most of their replicas: what lies there can neither be "
-            "read nor written by a majority",
-            now_.arcs.unavailable, now_.arcs.total),
+        fmt::format("{} of {} arcs have lost a majority of their replicas: quorum reads and writes "
+                    "of their keys fail",
+                    now_.arcs.unavailable, now_.arcs.total),
         "ouro cluster status");
   }
 
@@ -105,7 +104,7 @@ class Rules {
         now_.unreachable_quorums.count - now_.unreachable_quorums.listed.size();
     if (unlisted > 0)
       say(Severity::critical, "bucket_quorums_unlisted",
-          fmt::format("further quorums of buckets that cannot be met: {}", unlisted),
+          fmt::format("further bucket quorums that cannot be met: {}", unlisted),
           "ouro bucket list");
   }
 
@@ -148,17 +147,16 @@ class Rules {
                                   : fmt::format("ouro cluster leave {}", node.name));
     } else if (node.silent_for && *node.silent_for >= silent_long) {
       say(Severity::warning, "node_silent",
-          fmt::format("{} has been silent for {}: start it again, or have another node take its "
-                      "place",
+          fmt::format("{} has been down for {}: restart it, or replace it with another node",
                       node.name, words(*node.silent_for)),
           fmt::format("ouro cluster replace {} --with NEW_NODE", node.name));
     } else if (node.silent_for) {
       say(Severity::warning, "node_down",
-          fmt::format("{} does not answer, since {}: others keep its writes for it", node.name,
-                      words(*node.silent_for)),
+          fmt::format("{} has been unreachable for {}: other nodes store its writes as hints",
+                      node.name, words(*node.silent_for)),
           "ouro cluster status");
     } else if (node.slow) {
-      say(Severity::info, "node_slow", fmt::format("{} answers slowly", node.name),
+      say(Severity::info, "node_slow", fmt::format("{} responds slowly", node.name),
           "ouro cluster status");
     }
   }
@@ -166,14 +164,14 @@ class Rules {
   void storage(const NodeSituation& node) {
     if (!node.storage_problem.empty())
       say(Severity::critical, "storage_failed",
-          fmt::format("{} takes no writes: {}", node.name, node.storage_problem),
+          fmt::format("{} rejects writes: {}", node.name, node.storage_problem),
           node.storage_remedy.empty() ? fmt::format("ouro node logs {} --level warn", node.name)
                                       : node.storage_remedy);
     if (node.disk_free >= disk_low) return;
     const bool urgent = node.disk_free < disk_nearly_full;
     say(urgent ? Severity::critical : Severity::warning, "disk_low",
         fmt::format(
-            "{} has {:.0f} % of its disk left: make room, add a node, or give it less weight",
+            "{} has {:.0f} % of its disk free: free disk space, add a node, or lower its weight",
             node.name, node.disk_free * 100),
         fmt::format("ouro cluster weight {} WEIGHT", node.name));
   }
@@ -215,7 +213,7 @@ class Rules {
     if (now_.changing || now_.staged > 0 || node.status != "active") return;
     if (node.load >= load_low && node.load <= load_high) return;
     say(Severity::info, "unbalanced",
-        fmt::format("{} has {:.0f} % of the arcs that its weight asks for", node.name,
+        fmt::format("{} has {:.0f} % of the arcs expected for its weight", node.name,
                     node.load * 100),
         "ouro cluster plan");
   }
@@ -223,18 +221,18 @@ class Rules {
   void hints() {
     if (now_.dropped_hints > 0)
       say(Severity::warning, "hints_dropped",
-          fmt::format("{} writes kept for absent nodes were given up, for too many waited: "
-                      "anti-entropy will bring them",
+          fmt::format("hints dropped because the hint store was full: {}; anti-entropy will repair "
+                      "the affected keys",
                       now_.dropped_hints),
           "ouro repair run");
     if (now_.hints == 0) return;
     if (now_.hints_paused)
       say(Severity::warning, "hints_paused",
-          fmt::format("{} writes wait for their nodes, and their delivery is paused", now_.hints),
+          fmt::format("hint delivery is paused; pending hints: {}", now_.hints),
           "ouro hints resume");
     else if (now_.oldest_hint >= hint_old)
       say(Severity::warning, "hints_old",
-          fmt::format("writes have waited for their node for {}", words(now_.oldest_hint)),
+          fmt::format("the oldest hint has been pending for {}", words(now_.oldest_hint)),
           "ouro hints list");
   }
 
@@ -254,15 +252,16 @@ class Rules {
   void topology() {
     if (now_.staged > 0 && !now_.changing)
       say(Severity::info, "plan_waits",
-          fmt::format("{} staged change{} for you to look at the plan and commit it", now_.staged,
-                      now_.staged == 1 ? " waits" : "s wait"),
+          fmt::format("{} staged change{} pending: review the plan and commit it", now_.staged,
+                      now_.staged == 1 ? " is" : "s are"),
           "ouro cluster plan");
     const auto members = static_cast<std::size_t>(
         std::ranges::count(now_.nodes, std::string("active"), &NodeSituation::status));
     if (members < now_.replicas)
       say(Severity::info, "few_nodes",
-          fmt::format("there are {} nodes for {} replicas: a node more makes the data safer",
-                      members, now_.replicas),
+          fmt::format(
+              "there are fewer nodes ({}) than replicas ({}): add a node to improve durability",
+              members, now_.replicas),
           "ouro serve --join HOST:PORT");
   }
 
@@ -293,10 +292,11 @@ Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
   if (urgent && advice.front().severity == Severity::critical)
     return {"critical", advice.front().text + "."};
   if (arcs.quorum > 0)
-    return {"degraded", fmt::format("{} of {} arcs miss a replica; reads and writes go on.",
-                                    arcs.quorum, arcs.total)};
+    return {"degraded",
+            fmt::format("{} of {} arcs are missing a replica; reads and writes continue.",
+                        arcs.quorum, arcs.total)};
   if (urgent) return {"degraded", advice.front().text + "."};
-  return {"healthy", fmt::format("All {} arcs have all their replicas.", arcs.total)};
+  return {"healthy", fmt::format("All {} arcs are fully replicated.", arcs.total)};
 }
 
 }  // namespace ouro::api

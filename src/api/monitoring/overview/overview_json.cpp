@@ -178,14 +178,14 @@ class Overview {
   void add_vitals(Json& entry, NodeSituation& situation) {
     const auto told = std::ranges::find(parts_.vitals, situation.name, &NodeDocument::node);
     Json vitals;
-    std::string error = "it was not asked";
+    std::string error = "it was not queried";
     if (told != parts_.vitals.end()) {
       error = told->error;
       if (error.empty()) vitals = Json::parse(told->text, nullptr, false);
     }
     const bool stale = !vitals.is_object();
     entry["stale"] = stale;
-    if (stale) entry["error"] = error.empty() ? "its answer is damaged" : error;
+    if (stale) entry["error"] = error.empty() ? "its response is malformed" : error;
     for (const char* member : told_by_node)
       entry[member] = !stale && vitals.contains(member) ? vitals[member] : Json();
     if (stale) return;

@@ -104,7 +104,7 @@ Task<HttpResponse> get_events(Call call) {
   if (topics == 0)
     co_return problem_response(
         Problem(400, "bad_parameter",
-                "topics is a list with commas of overview, metrics and events"),
+                "topics must be a comma-separated list of overview, metrics and events"),
         call.asked);
   const auto stream = std::make_shared<EventStream>(call.services.observatory->events(),
                                                     *call.services.loop, topics);

@@ -78,7 +78,8 @@ Task<ArcScrub::Verdict> ArcScrub::prove_exchange(const Planted& planted) {
       was_silent = was_silent || !arrived;
       if (parts_.loop.clock().now() >= end) {
         if (was_silent) co_return std::nullopt;
-        co_return "a canary write on this node did not reach every owner of its arc: anti-entropy is not working (see GET /v1/anti-entropy)";
+        co_return "a canary write on this node did not reach every owner of its arc: "
+                  "anti-entropy is not working (see GET /v1/anti-entropy)";
       }
       co_await sleep_until(parts_.loop.clock(),
                            parts_.loop.clock().now() + parts_.schedule.interval);

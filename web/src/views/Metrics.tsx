@@ -23,6 +23,9 @@ const boards: { title: string; format: (value: number | null | undefined) => str
   { title: 'Event loop lag', format: micros, columns: ['loop_lag_us'], combine: 'max' },
 ];
 
+const legends: Record<string, string> = { refusals: 'rejections' };
+const legendOf = (column: string) => legends[column] ?? column.replace(/_us$/, '').replace(/_/g, ' ');
+
 const spans = [
   { value: 'live', label: '10 min' },
   { value: 'hours', label: '6 h' },
@@ -36,7 +39,7 @@ function Boards({ moments, node }: { moments: Moment[]; node: string }) {
   return (
     <div class="traffic">
       {boards.filter(({ columns }) => columns.some(has)).map(({ title, format, columns, combine }) => (
-        <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => ({ label: column.replace(/_us$/, '').replace(/_/g, ' '), paint: `l-${i + 1}`, values: series(moments, column, node, combine) }))} />
+        <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => ({ label: legendOf(column), paint: `l-${i + 1}`, values: series(moments, column, node, combine) }))} />
       ))}
     </div>
   );
@@ -55,7 +58,7 @@ export function Metrics() {
     <div class="stack">
       <h1 class="unseen">Metrics</h1>
       <div class="tools">
-        <Switch label="Time" value={span as 'live' | 'hours'} choices={[...spans]} onChange={(value) => adjust({ span: value })} />
+        <Switch label="Period" value={span as 'live' | 'hours'} choices={[...spans]} onChange={(value) => adjust({ span: value })} />
         <Select label="Node" value={node} choices={[{ value: '', label: 'all nodes' }, ...names]} onChange={(value) => adjust({ node: value })} />
         {/* A link cannot carry the token. */}
         {may('metrics') && !token && <a href="../metrics">Prometheus metrics</a>}

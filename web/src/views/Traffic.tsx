@@ -21,7 +21,7 @@ export function Traffic({ moments, facts, node }: Props) {
   const latency = (kind: string) => lines([['p50', `${kind}_p50_us`], ['p99', `${kind}_p99_us`], ['p99.9', `${kind}_p999_us`]], 'max').map((line) => ({ ...line, values: line.values.map((value) => value || null) }));
   return (
     <div class="traffic">
-      <Chart title="Requests per second" times={times} lines={lines([['get', 'get'], ['put', 'put'], ['delete', 'delete']], 'sum')} format={rate} marks={marks} />
+      <Chart title="Requests per second" times={times} lines={lines([['GET', 'get'], ['PUT', 'put'], ['DELETE', 'delete']], 'sum')} format={rate} marks={marks} />
       <Chart title="GET latency" times={times} lines={latency('get')} format={micros} marks={marks} />
       <Chart title="PUT latency" times={times} lines={latency('put')} format={micros} marks={marks} />
     </div>

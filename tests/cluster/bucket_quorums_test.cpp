@@ -66,6 +66,11 @@ TEST_CASE("quorums that need a node that is down are found") {
   CHECK(unreachable_quorums(with_ledger(4, &BucketProperties::n, 1), up).count == 1);
 }
 
+TEST_CASE("the command that lowers a default quorum has the body that the route takes") {
+  const UnmetQuorum defaults{"", "w", 3, 2};
+  CHECK(lowering_command(defaults).ends_with(R"(/v1/buckets -d '{"defaults":{"w":2}}')"));
+}
+
 TEST_CASE("only the first of many oversized quorums are listed") {
   State state = founded(1);
   BucketProperties two;

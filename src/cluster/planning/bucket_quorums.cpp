@@ -105,7 +105,8 @@ std::string lowering_command(const UnmetQuorum& quorum) {
   const std::string property(quorum.property);
   const std::string value = std::to_string(quorum.available);
   if (quorum.bucket.empty())
-    return "curl -X PUT http://HOST:PORT/v1/buckets -d '{\"" + property + "\":" + value + "}'";
+    return "curl -X PUT http://HOST:PORT/v1/buckets -d '{\"defaults\":{\"" + property +
+           "\":" + value + "}}'";
   // Bucket names need no quoting: they have letters, digits, dots, dashes and underscores only.
   return std::string("ouro bucket set ") + (quorum.bucket.starts_with('-') ? "-- " : "") +
          quorum.bucket + " " + property + "=" + value;

@@ -48,7 +48,7 @@ class Filling {
       // A level is rounded up, and so may be every member's part.
       const auto rounding = static_cast<std::int64_t>(members_.size());
       const bool bound = held > asked || held + rounding < asked;
-      ideal.zones_bind |= bound;
+      ideal.zones_bind |= bound && zones_.size() > 1;  // a single zone constrains nothing
       const auto within = [&](std::int64_t at) { return filled(zone, at); };
       const std::int64_t own = bound ? lowest(held, within) : level;
       for (const std::size_t i : zone.members) {

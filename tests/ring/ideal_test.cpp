@@ -28,6 +28,14 @@ TEST_CASE("a node holds at most one replica of each arc, and the rest is shared 
   CHECK(ideal_loads(members, 100, 2).weights_bind);
 }
 
+TEST_CASE("zones do not bind if no node has a zone") {
+  const std::vector<Member> members{{NodeId{1}, "", 1}, {NodeId{2}, "", 2}, {NodeId{3}, "", 1}};
+  for (std::size_t n = 1; n <= 4; ++n) {
+    CHECK(!ideal_loads(members, 100, n).zones_bind);
+    CHECK(!ideal_loads(std::span(members).first(1), 100, n).zones_bind);
+  }
+}
+
 TEST_CASE("a zone that every list must have holds a replica of each arc") {
   const std::vector<Member> members{
       {NodeId{1}, "x", 1}, {NodeId{2}, "y", 1}, {NodeId{3}, "y", 1}, {NodeId{4}, "y", 2}};

@@ -206,8 +206,8 @@ std::string binding_line(const Json& plan) {
     return "shares: limited, because a node holds at most one replica of each arc, whatever its "
            "weight\n";
   if (binding == "zones")
-    return "shares: limited by the spread of replicas over nodes and any zones, which takes "
-           "priority over weights\n";
+    return "shares: limited by the spread of replicas across zones, which takes priority over "
+           "weights\n";
   if (binding == "coarse")
     return "shares: uneven, because there are too few arcs per node (see: ouro cluster double)\n";
   return "";

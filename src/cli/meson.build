@@ -20,6 +20,7 @@ cli = declare_dependency(
     'commands/access_commands.cpp',
     'backup/backup_commands.cpp', 'backup/backup_report.cpp', 'backup/destination.cpp', 'backup/process_environment.cpp',
     'commands/strong_commands.cpp', 'lock/locked_run.cpp', 'lock/process_group.cpp', 'lock/retried_request.cpp',
+    'service_manager.cpp',
     override_options: light_optimization,
     dependencies: [node, backup, client, net, import_formats, json, cli11, toml, fmt, spdlog]),
   dependencies: [node, backup, client, net, import_formats])

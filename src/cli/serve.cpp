@@ -12,6 +12,7 @@
 #include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
 #include "cli/report.hpp"
+#include "cli/service_manager.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
 #include "cli/tls/security_directory.hpp"
@@ -45,6 +46,8 @@ namespace {
 constexpr Duration notice_max = std::chrono::seconds(15);
 /// Beyond drain_seconds, for closing peers and background work.
 constexpr Duration closing_max = std::chrono::seconds(30);
+/// For handing over leadership and exiting, which have no limit of their own above.
+constexpr Duration stop_margin = std::chrono::seconds(10);
 constexpr Duration look_again = std::chrono::milliseconds(5);
 constexpr Duration between_news = std::chrono::milliseconds(100);
 
@@ -116,7 +119,7 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, const TlsService& tls)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager)
       : command_(command),
         config_(std::move(config)),
         world_(world),
@@ -124,6 +127,7 @@ class Run {
         spans_(spans),
         budget_(budget),
         tls_(tls),
+        manager_(manager),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -253,6 +257,8 @@ class Run {
   Task<void> drain() {
     Clock& clock = world_.loop(0).clock();
     while (opening_ && !up_) co_await sleep_until(clock, clock.now() + look_again);
+    manager_.stopping(notice_max + std::chrono::seconds(config_.drain_seconds) + closing_max +
+                      stop_margin);
     // Still serving, so that whoever deals out clients can look elsewhere first.
     co_await node_.retire();
     co_await on_servers(&net::HttpServer::say_farewell);
@@ -321,9 +327,12 @@ class Run {
         "data=\"{}\"",
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
-    print_now(fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
-                          tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
-                          self.peer_port, config_.data_dir));
+    const std::string serving =
+        fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
+                    tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
+                    self.peer_port, config_.data_dir);
+    print_now(serving);
+    manager_.serving(serving);
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
@@ -338,6 +347,7 @@ class Run {
   SpanExport& spans_;
   ProcessBudget& budget_;
   const TlsService& tls_;
+  ServiceManager& manager_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -347,7 +357,7 @@ class Run {
   Nursery nursery_;
 };
 
-Status serve(const ServeCommand& command, const Config& config) {
+Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
@@ -390,9 +400,10 @@ Status serve(const ServeCommand& command, const Config& config) {
   (*node)->start();
   bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans, budget, **tls);
+    Run run(command, config, world, **node, spans, budget, **tls, manager);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
+    manager.storage_opened();
     run.begin();
     world.run();
     if (!run.drained()) leave({});
@@ -422,13 +433,15 @@ Result<Config> read_config(const ServeCommand& command) {
 
 int run_serve(const ServeCommand& command) {
   keep_files_private();
+  ServiceManager manager;
   const Result<Config> config = read_config(command);
   if (!config) {
     say_error(config.error().message, "");
     return failed;
   }
   start_log(config->log_level, config->log_format);
-  const Status served = serve(command, *config);
+  manager.opening_storage();
+  const Status served = serve(command, *config, manager);
   if (!served) print_fatal(served.error().message);
   flush_log();
   return served ? done : failed;

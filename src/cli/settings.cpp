@@ -339,6 +339,13 @@ std::string problem_with(const Setting& setting, const std::string& text) {
   return "must be " + listed(setting.words);
 }
 
+/// Kubernetes gives every pod a variable NAME_PORT=tcp://10.0.0.11:7170 for each Service in its
+/// namespace, so a Service named ouro-peer sets OURO_PEER_PORT.
+bool is_service_link(const Setting& setting, std::string_view text) {
+  return setting.name.ends_with("_port") &&
+         (text.starts_with("tcp://") || text.starts_with("udp://") || text.starts_with("sctp://"));
+}
+
 }  // namespace
 
 std::span<const Setting> settings() {
@@ -369,7 +376,7 @@ Status apply_environment(Config& config,
   for (const Setting& setting : settings()) {
     if (setting.alone && config.founds()) continue;  // its [[node]] table says it
     const std::string text = value_of(environment_name(setting));
-    if (text.empty()) continue;
+    if (text.empty() || is_service_link(setting, text)) continue;
     const Status applied = apply(config, setting, text, Origin::environment);
     if (!applied)
       return Error{applied.error().code,

@@ -51,6 +51,19 @@ TEST_CASE("every setting has a flag, which says what it may be") {
   }
 }
 
+TEST_CASE("the variables that Kubernetes sets for a Service are not settings") {
+  for (const char* const name : {"OURO_PEER_PORT", "OURO_HTTP_PORT"}) {
+    CAPTURE(name);
+    const Result<Config> config = settle_config(ServeCommand(), "peer_port = 9170",
+                                                environment_with(name, "tcp://10.96.0.11:443"));
+    REQUIRE(config.has_value());
+    CHECK(config->node().peer_port == 9170);
+    CHECK(config->node().http_port == 7070);
+    CHECK(!settle_config(ServeCommand(), std::nullopt, environment_with(name, "http://a:1")));
+  }
+  CHECK(!settle_config(ServeCommand(), std::nullopt, environment_with("OURO_LOOPS", "tcp://a:1")));
+}
+
 TEST_CASE("a bad value in the environment is refused by its name there") {
   const Result<Config> config =
       settle_config(ServeCommand(), std::nullopt, environment_with("OURO_LOOPS", "many"));

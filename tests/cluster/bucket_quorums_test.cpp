@@ -50,7 +50,7 @@ TEST_CASE("a quorum that is too large already blocks no plan, and blames no node
   done(state, join(9, "n9"));
   const std::string warnings = warnings_of(state);
   CHECK(warnings.find("bucket ledger has w=3") != std::string::npos);
-  CHECK(warnings.find("do not answer") == std::string::npos);
+  CHECK(warnings.find("are unreachable") == std::string::npos);
 }
 
 TEST_CASE("quorums that need a node that is down are found") {
@@ -64,6 +64,11 @@ TEST_CASE("quorums that need a node that is down are found") {
   CHECK(unreachable_quorums(with_ledger(4, &BucketProperties::w, 3), up).count == 0);
   CHECK(unreachable_quorums(with_ledger(4, &BucketProperties::r, 3), up).count == 1);
   CHECK(unreachable_quorums(with_ledger(4, &BucketProperties::n, 1), up).count == 1);
+}
+
+TEST_CASE("the command that lowers a default quorum has the body that the route takes") {
+  const UnmetQuorum defaults{"", "w", 3, 2};
+  CHECK(lowering_command(defaults).ends_with(R"(/v1/buckets -d '{"defaults":{"w":2}}')"));
 }
 
 TEST_CASE("only the first of many oversized quorums are listed") {

@@ -247,6 +247,7 @@ class Away:
     def converge(self):
         self.warm_up()
         self.third.kill()
+        killed = time.monotonic()
         self.show("n3 away", self.clients(self.options.away))
         kept = self.hints()
         whole, turns = threading.Event(), []
@@ -262,12 +263,18 @@ class Away:
         ready = time.monotonic() - begun
         try:
             churn_nodes.wait_until(self.is_whole, WAIT_SECONDS, "n3 is whole again", 0.1)
-            print(f"{kept} missed writes: ready after {ready:.1f} s, whole after {time.monotonic() - begun:.1f} s")
+            took = time.monotonic() - begun
         finally:
             whole.set()
             clients.join()
         for turn in turns:
             self.show("n3 back", turn)
+        down = begun - killed
+        p50, p99 = (statistics.median(self.ratio(turn, "update", share) for turn in turns)
+                    for share in ("p50_us", "p99_us"))
+        print(f"{kept} missed writes in {down:.1f} s: ready after {ready:.1f} s, caught up after {took:.1f} s "
+              f"({took / down:.2f}x the downtime); p50 {p50:.2f}x and p99 {p99:.2f}x of the healthy cluster "
+              f"(median of {len(turns)} intervals)")
 
     def cpu(self):
         """Seconds that the processes of all nodes have used."""
@@ -320,7 +327,10 @@ def main():
     parser.add_argument("--straight", action="store_true", help="drain without the turns in which nothing is repaired")
     parser.add_argument("--away", type=int, default=60, help="of converge: seconds")
     parser.add_argument("--keys", type=int, default=1_000_000, help="of repair: as many in the end; of scan")
+    parser.add_argument("--priority", choices=["latency", "balanced", "recovery"], help="the nodes' background_priority")
     options = parser.parse_args()
+    if options.priority:
+        os.environ["OURO_BACKGROUND_PRIORITY"] = options.priority
     options.seconds = options.seconds or (3 if options.what == "drain" else 10)
     options.writes = options.writes or RATES.get(options.what, 1000)
     root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-away-"))

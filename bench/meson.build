@@ -47,7 +47,8 @@ executable('engine', engine_bench, implicit_include_directories: false,
 # The server next to those that the machine has, see docs/benchmarks.md.
 executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/main.cpp',
   'serve/process.cpp', 'serve/profile.cpp', 'serve/report.cpp', 'serve/runner.cpp',
-  'serve/servers.cpp', 'serve/sessions.cpp', implicit_include_directories: false,
+  'serve/servers.cpp', 'serve/sessions.cpp', 'serve/strong_session.cpp',
+  implicit_include_directories: false,
   include_directories: here, dependencies: [client, boost, json, cli11])
 
 # Measurements to run by hand, see the first lines of each source.

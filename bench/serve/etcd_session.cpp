@@ -1,5 +1,7 @@
 #include "bench/serve/sessions.hpp"
 
+#include "base/coding.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -63,6 +65,30 @@ void put_bytes(std::string& out, unsigned field, std::string_view bytes) {
   out += bytes;
 }
 
+void put_number(std::string& out, unsigned field, std::uint64_t number) {
+  out += static_cast<char>(field << 3);
+  put_varint(out, number);
+}
+
+struct ProtoField {
+  std::uint64_t number = 0;
+  std::string_view bytes;
+};
+
+/// Zero and empty if it is absent. etcd's responses have only varints and bytes.
+ProtoField field_of(std::string_view message, unsigned wanted) {
+  for (Reader reader(message); reader.ok() && !reader.finished();) {
+    const std::uint64_t tag = reader.varint();
+    ProtoField field;
+    if ((tag & 7) == 0)
+      field.number = reader.varint();
+    else
+      field.bytes = reader.sized();
+    if (tag >> 3 == wanted) return field;
+  }
+  return {};
+}
+
 std::string put_request(std::uint64_t key, const std::string& value) {
   std::string request;
   put_bytes(request, 1, load_key(key));
@@ -90,6 +116,8 @@ void EtcdSession::open(std::string& out) {
 }
 
 void EtcdSession::ask(const Operation& operation, std::string& out) {
+  if (form_.pattern == Pattern::compare_and_set) return compare_and_set(out);
+  if (form_.pattern == Pattern::lock) return acquire(out);
   std::string request;
   if (operation.action == Action::read || operation.action == Action::scan) {
     put_bytes(request, 1, load_key(operation.key));
@@ -98,25 +126,75 @@ void EtcdSession::ask(const Operation& operation, std::string& out) {
       request += static_cast<char>(3 << 3);
       request += static_cast<char>(operation.length);  // at most 100: one byte
     }
-    return call("Range", std::move(request), out);
+    return call("/etcdserverpb.KV/Range", std::move(request), out);
   }
-  if (form_.batch == 1) return call("Put", put_request(operation.key, form_.value), out);
+  if (form_.batch == 1)
+    return call("/etcdserverpb.KV/Put", put_request(operation.key, form_.value), out);
   for (unsigned i = 0; i < form_.batch; ++i) {
     std::string step;
     put_bytes(step, 2, put_request(operation.key + i, form_.value));
     put_bytes(request, 2, step);
   }
-  call("Txn", std::move(request), out);
+  call("/etcdserverpb.KV/Txn", std::move(request), out);
+}
+
+void EtcdSession::compare_and_set(std::string& out) {
+  std::string request, step;
+  if (revision_ != 0) {
+    constexpr unsigned by_mod_revision = 2;
+    std::string compare;
+    put_number(compare, 2, by_mod_revision);
+    put_bytes(compare, 3, load_key(own_key_));
+    put_number(compare, 6, revision_);
+    put_bytes(request, 1, compare);
+  }
+  put_bytes(step, 2, put_request(own_key_, form_.value));
+  put_bytes(request, 2, step);
+  call("/etcdserverpb.KV/Txn", std::move(request), out);
+}
+
+void EtcdSession::acquire(std::string& out) {
+  std::string request;
+  step_ = lease_ == 0 ? LockStep::lease : LockStep::acquire;
+  if (step_ == LockStep::lease) {
+    put_number(request, 1, lease_seconds);
+    return call("/etcdserverpb.Lease/LeaseGrant", std::move(request), out);
+  }
+  put_bytes(request, 1, "lock");
+  put_number(request, 2, lease_);
+  call("/v3lockpb.Lock/Lock", std::move(request), out);
+}
+
+/// After a successful call: judges its response, or makes the operation's next call.
+void EtcdSession::conclude(std::string& out, Taken& taken) {
+  constexpr std::size_t grpc_prefix = 5;
+  const std::string response = response_.substr(std::min(grpc_prefix, response_.size()));
+  const ProtoField result = field_of(response, 2);  // succeeded, the lease, or the lock's key
+  if (form_.pattern == Pattern::compare_and_set) {
+    taken.ok = result.number == 1;
+    revision_ = taken.ok ? field_of(field_of(response, 1).bytes, 3).number : 0;
+  }
+  if (form_.pattern != Pattern::lock || step_ == LockStep::release) return;
+  taken.answered = false;
+  if (step_ == LockStep::lease) {
+    lease_ = result.number;
+    return acquire(out);
+  }
+  step_ = LockStep::release;
+  std::string request;
+  put_bytes(request, 1, result.bytes);
+  call("/v3lockpb.Lock/Unlock", std::move(request), out);
 }
 
 void EtcdSession::call(std::string_view method, std::string message, std::string& out) {
   stream_ += 2;
   answered_ = false;
+  response_.clear();
   stream_window_ = first_stream_window_;
   std::string block;
   put_field(block, ":method", "POST");
   put_field(block, ":scheme", "http");
-  put_field(block, ":path", "/etcdserverpb.KV/" + std::string(method));
+  put_field(block, ":path", method);
   put_field(block, ":authority", "localhost");
   put_field(block, "content-type", "application/grpc");
   put_field(block, "te", "trailers");
@@ -160,6 +238,7 @@ void EtcdSession::take_frame(const Frame& frame, std::string& out, Taken& taken)
   switch (frame.type) {
     case data:
       answered_ = answered_ || (own && !frame.payload.empty());
+      if (own && form_.pattern != Pattern::plain) response_ += frame.payload;
       received_ += static_cast<std::uint32_t>(frame.payload.size());
       if (received_ >= window_step) {
         std::string more;
@@ -190,6 +269,7 @@ void EtcdSession::take_frame(const Frame& frame, std::string& out, Taken& taken)
   if (own && (frame.type == reset || (frame.flags & end_stream) != 0)) {
     taken.answered = true;
     taken.ok = answered_;
+    if (taken.ok && form_.pattern != Pattern::plain) conclude(out, taken);
   }
 }
 

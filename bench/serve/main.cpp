@@ -44,14 +44,21 @@ void select_security(Settings& settings) {
 
 int run(int count, char** words) {
   Settings settings;
-  bool quick = false, profile = false, security = false;
+  bool guard = false, profile = false, security = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see docs/benchmarks.md.");
-  app.add_flag("--quick", quick, "A reduced form, within 50 seconds");
+  app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
   app.add_flag("--json", settings.json, "One JSON object to stdout, all else to stderr");
   app.add_flag("--profile", profile, "Where the time of a GET and of a PUT goes; needs valgrind");
   app.add_flag("--security", security,
                "GET and PUT on one node: plain, with TLS and a token, and encrypted at rest");
+  app.add_flag("--strong", settings.strong, "A strong bucket on three nodes, beside etcd")
+      ->excludes("--security");
+  app.add_flag("--guard", guard, "Fail if a request takes too many instructions; needs valgrind");
+  app.add_option("--shards", settings.shards, "Of the strong bucket")->check(CLI::Range(1, 64));
+  app.add_option("--small-memory-mib", settings.small_memory_mib,
+                 "memory_mib of ouro_large, which holds ten times as much data")
+      ->check(CLI::PositiveNumber);
   app.add_option("--keys", settings.keys, "Of 1 KiB each")->check(CLI::PositiveNumber);
   app.add_option("--connections", settings.connections)->check(CLI::PositiveNumber);
   app.add_option("--rounds", settings.rounds)->check(CLI::PositiveNumber);
@@ -59,10 +66,12 @@ int run(int count, char** words) {
   app.add_option("--servers", settings.servers, "Only these")->delimiter(',');
   app.add_option("--workloads", settings.workloads, "Only these")->delimiter(',');
   app.add_option("--ouro", settings.ouro, "The program to measure");
+  app.add_option("--baseline", settings.baseline, "Another build of it, to measure in the same run")
+      ->check(CLI::ExistingFile);
   app.add_option("--serve-by-beast", beast_port)->group("");
   CLI11_PARSE(app, count, words);
   if (beast_port != 0) return serve_by_beast(beast_port);
-  if (quick) make_quick(settings);
+  if (settings.quick) make_quick(settings);
   if (security) select_security(settings);
   if (settings.ouro.empty())
     settings.ouro = (fs::read_symlink("/proc/self/exe").parent_path() / "../ouro").string();
@@ -73,7 +82,10 @@ int run(int count, char** words) {
   }
   const Scratch scratch;
   if (profile) return run_profile(settings, scratch.path());
-  const std::vector<Server> all = servers(settings.ouro);
+  if (guard) return run_guard(settings, scratch.path());
+  const std::vector<Server> all =
+      settings.strong ? strong_servers(settings.ouro, settings.shards)
+                      : servers(settings.ouro, settings.baseline, settings.small_memory_mib);
   const Results results = run_all(settings, all, scratch.path());
   const std::string tables = to_tables(settings, all, results);
   std::fputs(tables.c_str(), settings.json ? stderr : stdout);

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -106,6 +107,16 @@ double cpu_seconds_of(pid_t root) {
                    static_cast<double>(::sysconf(_SC_CLK_TCK));
   for (const pid_t child : children_of(root)) seconds += cpu_seconds_of(child);
   return seconds;
+}
+
+double peak_mib_of(pid_t root) {
+  std::ifstream status("/proc/" + std::to_string(root) + "/status");
+  double kib = 0;
+  for (std::string word; status >> word;)
+    if (word == "VmHWM:") status >> kib;
+  double peak = kib / 1024;
+  for (const pid_t child : children_of(root)) peak = std::max(peak, peak_mib_of(child));
+  return peak;
 }
 
 std::string output_of(const std::string& command) {

@@ -28,6 +28,9 @@ class Process {
 /// CPU time that a process and its living descendants have used so far, in seconds.
 double cpu_seconds_of(pid_t root);
 
+/// The highest peak of resident memory among a process and its living descendants.
+double peak_mib_of(pid_t root);
+
 /// What a program prints, up to 64 KiB; empty if it is not there.
 std::string output_of(const std::string& command);
 

@@ -14,6 +14,7 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <span>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -40,6 +41,13 @@ constexpr std::array profiled{Profiled{"GET", Action::read, 4000},
                               Profiled{"PUT", Action::update, 4000},
                               Profiled{"PUT in a batch of 100", Action::update, 80, 100},
                               Profiled{"Scan of 50 keys", Action::scan, 400}};
+
+/// For the first entries of `profiled`, built by g++ 12 for x86-64 with tcmalloc. About 15% above
+/// the counts in docs/benchmarks.md: periodic work adds more on a slow machine.
+struct CountLimit {
+  double instructions, allocations;
+};
+constexpr std::array count_limits{CountLimit{36'000, 24}, CountLimit{120'000, 116}};
 
 /// A node of its own, perhaps through another program.
 std::optional<Running> start_node(const Settings& settings, const std::string& directory,
@@ -146,20 +154,24 @@ void show(const Profiled& asked, const Dump& dump) {
     std::printf("  %7.0f  %s\n", functions[i].first, functions[i].second.substr(0, 140).c_str());
 }
 
-bool count_instructions(const Settings& settings, const std::string& directory) {
+/// A dump for each of the first `count` entries of `profiled`; none if that fails.
+std::vector<Dump> count_instructions(const Settings& settings, const std::string& directory,
+                                     std::size_t count) {
   const std::string out = directory + "/callgrind";
   const auto running = start_node(settings, directory,
                                   {"valgrind", "--tool=callgrind", "--callgrind-out-file=" + out});
-  if (!running || !ask(*running, {"", Action::insert, keys})) return false;
+  if (!running || !ask(*running, {"", Action::insert, keys})) return {};
   const std::string pid = std::to_string(running->processes.front().pid());
-  int dumps = 0;
-  for (const Profiled& asked : profiled) {
+  std::vector<Dump> dumps;
+  for (const Profiled& asked : std::span(profiled).first(count)) {
     output_of("callgrind_control --zero " + pid);
-    if (!ask(*running, asked)) return false;
+    if (!ask(*running, asked)) return {};
     output_of("callgrind_control --dump " + pid);
-    show(asked, DumpReader().read(out + "." + std::to_string(++dumps)));
+    dumps.push_back(DumpReader().read(out + "." + std::to_string(dumps.size() + 1)));
+    if (dumps.back().total() == 0) return {};
+    show(asked, dumps.back());
   }
-  return true;
+  return dumps;
 }
 
 bool count_system_calls(const Settings& settings, const std::string& directory) {
@@ -193,8 +205,25 @@ bool count_system_calls(const Settings& settings, const std::string& directory) 
 
 }  // namespace
 
+int run_guard(const Settings& settings, const std::string& directory) {
+  const std::vector<Dump> dumps = count_instructions(settings, directory, count_limits.size());
+  if (dumps.empty())
+    std::fputs("the node cannot be run by valgrind (apt install valgrind)\n", stderr);
+  bool within = !dumps.empty();
+  for (std::size_t i = 0; i < dumps.size(); ++i) {
+    const auto each = static_cast<double>(profiled[i].counted());
+    const auto [instructions, allocations] = count_limits[i];
+    if (dumps[i].total() <= instructions * each && dumps[i].allocations <= allocations * each)
+      continue;
+    std::printf("\n%s exceeds its limit of %.0f instructions and %.0f allocations\n",
+                profiled[i].name, instructions, allocations);
+    within = false;
+  }
+  return within ? 0 : 1;
+}
+
 int run_profile(const Settings& settings, const std::string& directory) {
-  if (!count_instructions(settings, directory)) {
+  if (count_instructions(settings, directory, profiled.size()).empty()) {
     std::fputs("the node cannot be run by valgrind (apt install valgrind)\n", stderr);
     return 1;
   }

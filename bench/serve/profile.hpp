@@ -12,4 +12,7 @@ namespace ouro::bench {
 /// Counts, not times: they do not depend on what else the machine does. The exit code.
 int run_profile(const Settings& settings, const std::string& directory);
 
+/// Counts the instructions and allocations of GET and PUT. Returns 1 if one exceeds its limit.
+int run_guard(const Settings& settings, const std::string& directory);
+
 }  // namespace ouro::bench

@@ -39,30 +39,48 @@ nlohmann::ordered_json ratios_of(const std::map<std::string, Figures>& by_server
   return ratios;
 }
 
+std::string ratios_text(const std::map<std::string, Figures>& by_server) {
+  const nlohmann::ordered_json ratios = ratios_of(by_server);
+  std::string text;
+  for (const auto& ratio : ratios.items()) {
+    char number[32];
+    std::snprintf(number, sizeof number, " %.2f", ratio.value().get<double>());
+    text += (text.empty() ? "" : ", ") + ratio.key() + number;
+  }
+  return text.empty() ? "none" : text;
+}
+
 }  // namespace
 
 std::string to_tables(const Settings& settings, const std::vector<Server>& servers,
                       const Results& results) {
   std::string text = "Values of 1 KiB, " + std::to_string(settings.keys) + " keys, " +
                      std::to_string(settings.connections) +
-                     " connections, closed loop, medians of " + std::to_string(settings.rounds) +
-                     " rounds of " + cell(settings.seconds) + " s on " + machine() + ".\n";
-  for (const Asked& asked : workloads()) {
+                     " connections, closed loop unless noted, medians of " +
+                     std::to_string(settings.rounds) + " rounds of " + cell(settings.seconds) +
+                     " s on " + machine() + ".\n";
+  for (const Asked& asked : workloads(settings)) {
     const auto found = results.find(asked.name);
     if (found == results.end()) continue;
     text += "\n### " + std::string(asked.title) + "\n\n" + asked.what +
             ".\n\n| server | writes | reads | requests/s | p50 us | p99 us | p99.9 us | CPU us | "
-            "failed |\n|---|---|---|---|---|---|---|---|---|\n";
+            "failed | peak MiB |\n|---|---|---|---|---|---|---|---|---|---|\n";
     for (const Server& server : servers) {
       const auto figures = found->second.find(server.name);
       if (figures == found->second.end()) continue;
       text += "| " + server.version + (server.name.ends_with("_3") ? ", three nodes" : "") + " | " +
               server.durability + " | " + server.consistency;
       for (const char* const name :
-           {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed"})
+           {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed", "peak_mib"})
         text += " | " + cell(figures->second.at(name));
       text += " |\n";
     }
+    text += "\nRatios of requests/s: " + ratios_text(found->second) + "\n";
+  }
+  if (const auto found = results.find(failover); found != results.end()) {
+    text += "\n### A leader is killed\n\n| server | ms until writes resume |\n|---|---|\n";
+    for (const auto& [server, figures] : found->second)
+      text += "| " + server + " | " + cell(figures.at("seconds") * 1000) + " |\n";
   }
   return text;
 }
@@ -70,12 +88,14 @@ std::string to_tables(const Settings& settings, const std::vector<Server>& serve
 std::string to_json(const Settings& settings, const std::vector<Server>& servers,
                     const Results& results) {
   nlohmann::ordered_json document;
-  for (const Asked& asked : workloads()) {
+  for (const Asked& asked : workloads(settings)) {
     const auto found = results.find(asked.name);
     if (found == results.end()) continue;
     document[asked.name] = found->second;
     document[asked.name]["ratios"] = ratios_of(found->second);
   }
+  if (const auto found = results.find(failover); found != results.end())
+    document[failover] = found->second;
   for (const Server& server : servers)
     document["servers"][server.name] = {{"version", server.version},
                                         {"durability", server.durability},

@@ -1,5 +1,6 @@
 #include "bench/serve/runner.hpp"
 
+#include "base/random.hpp"
 #include "client/load/load.hpp"
 
 #include <algorithm>
@@ -7,6 +8,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <optional>
+#include <thread>
 #include <utility>
 
 namespace ouro::bench {
@@ -35,34 +37,85 @@ Figures figures_of(const client::LoadResult& result, double cpu_seconds) {
           {"failed", static_cast<double>(result.failed + result.lost)}};
 }
 
+/// Letters that LZ4 cannot compress, many more than fit into a block of the engine.
+std::string make_noise() {
+  SeededRandom random(1);
+  std::string noise((1 << 20) + 1, ' ');
+  for (char& letter : noise) letter = static_cast<char>('a' + random.below(26));
+  return noise;
+}
+
+/// Updates of the keys below `end`, in steps of `step`.
+client::OperationSource each_key(std::uint64_t end, unsigned step) {
+  return [key = std::uint64_t{0}, end, step]() mutable -> std::optional<client::Operation> {
+    if (key >= end) return std::nullopt;
+    return client::Operation{client::Action::insert, std::exchange(key, key + step), 0};
+  };
+}
+
 /// One server that is up, for one round.
 class Trial {
  public:
   Trial(const Settings& settings, const Server& server, const Running& running)
-      : settings_(settings), server_(server), running_(running) {}
+      : settings_(settings),
+        server_(server),
+        running_(running),
+        keys_(server.large_keys != 0 ? server.large_keys : settings.keys) {}
 
   bool load() const {
-    std::uint64_t key = 0;
-    const auto next = [&]() -> std::optional<client::Operation> {
-      if (key == settings_.keys) return std::nullopt;
-      return client::Operation{client::Action::insert, key++, 0};
-    };
-    constexpr double longest = 300;
-    const auto loaded = run({std::string(value_bytes, 'v'), 1}, next, 0, longest);
-    return loaded && loaded->failed == 0 && key == settings_.keys;
+    constexpr unsigned batch = 100;
+    const std::string noise = server_.large_keys != 0 ? make_noise() : std::string();
+    const Form form{.value = std::string(value_bytes, 'v'), .batch = batch, .noise = noise};
+    client::LoadOptions options = load_options(0, 300);
+    options.connections = 6;
+    // A new cluster may reject its first writes, so one batch is repeated until it succeeds.
+    for (int attempt = 0; attempt < 40 && !write_all(options, form, batch); ++attempt)
+      std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    return write_all(options, form, keys_);
   }
 
-  std::optional<Figures> measure(const Asked& asked, std::uint64_t seed) const {
-    client::Workload workload(asked.mix, settings_.keys, seed);
+  /// `rate`: of an open loop, or 0.
+  std::optional<Figures> measure(const Asked& asked, std::uint64_t seed, double rate) const {
+    client::Workload workload(asked.mix, keys_, seed);
     const auto next = [&]() -> std::optional<client::Operation> { return workload.next(); };
     // Where one operation is many there must be time for more than one of each client.
-    const double time = settings_.seconds * (asked.batch > 1 || asked.mix.scan > 0 ? 2 : 1);
+    const bool many = (asked.batch > 1 && asked.pattern == Pattern::plain) || asked.mix.scan > 0;
+    const double time = settings_.seconds * (many ? 2 : 1);
+    client::LoadOptions options = load_options(time / 5, time);
+    options.rate = rate;
+    if (asked.connections != 0) options.connections = asked.connections;
+    const Form form{
+        .value = std::string(value_bytes, 'w'), .batch = asked.batch, .pattern = asked.pattern};
     const double before = cpu();
-    const auto result = run({std::string(value_bytes, 'w'), asked.batch}, next, time / 5, time);
+    const auto result = run(options, form, next);
     if (!result) return std::nullopt;
     // What warming up took is in the difference, so it is taken out by its share of the time.
     constexpr double counted = 5.0 / 6;
-    return figures_of(*result, (cpu() - before) * counted);
+    Figures figures = figures_of(*result, (cpu() - before) * counted);
+    for (const Process& process : running_.processes)
+      figures["peak_mib"] = std::max(figures["peak_mib"], peak_mib_of(process.pid()));
+    return figures;
+  }
+
+  /// Kills a leader. Then the other nodes are sent writes for enough keys to reach all shards,
+  /// again every tenth of a second, until all succeed. Later attempts get more time, for a slow
+  /// machine.
+  std::optional<Figures> fail_over(const std::string& directory) const {
+    using Clock = std::chrono::steady_clock;
+    const std::optional<std::size_t> killed = server_.kill_leader(running_, directory);
+    const Clock::time_point began = Clock::now();
+    if (!killed) return std::nullopt;
+    client::LoadOptions options = load_options(0, 0);
+    options.nodes.erase(options.nodes.begin() + static_cast<std::ptrdiff_t>(*killed));
+    options.connections = std::size_t{8} * settings_.shards;
+    while (Clock::now() - began < std::chrono::seconds(30)) {
+      options.duration = seconds(0.1) + (Clock::now() - began) / 20;
+      const Clock::time_point next = Clock::now() + seconds(0.1);
+      if (write_all(options, {"v"}, options.connections))
+        return Figures{{"seconds", std::chrono::duration<double>(Clock::now() - began).count()}};
+      std::this_thread::sleep_until(next);
+    }
+    return std::nullopt;
   }
 
  private:
@@ -72,15 +125,24 @@ class Trial {
     return seconds;
   }
 
-  std::optional<client::LoadResult> run(Form form, const client::OperationSource& next,
-                                        double warm_up, double duration) const {
+  client::LoadOptions load_options(double warm_up, double duration) const {
     client::LoadOptions options;
     options.nodes = running_.nodes;
     options.credentials = running_.credentials;
-    form.token = running_.credentials.token;
     options.connections = settings_.connections;
     options.warm_up = seconds(warm_up);
     options.duration = seconds(duration);
+    return options;
+  }
+
+  bool write_all(const client::LoadOptions& options, const Form& form, std::uint64_t keys) const {
+    const auto result = run(options, form, each_key(keys, form.batch));
+    return result && result->failed == 0 && result->operations() * form.batch >= keys;
+  }
+
+  std::optional<client::LoadResult> run(const client::LoadOptions& options, Form form,
+                                        const client::OperationSource& next) const {
+    form.token = running_.credentials.token;
     auto result = client::run_load(options, server_.sessions(form), next);
     if (result) return std::move(*result);
     std::fprintf(stderr, "%s: %s\n", server_.name.c_str(), result.error().message.c_str());
@@ -90,9 +152,12 @@ class Trial {
   const Settings& settings_;
   const Server& server_;
   const Running& running_;
+  std::uint64_t keys_;
 };
 
 bool suits(const Server& server, const Asked& asked) {
+  if (server.large_keys != 0)
+    return std::string_view(asked.name) == "get" || std::string_view(asked.name) == "put";
   if (!server.writes) return asked.mix.read == 100;
   return asked.mix.scan == 0 || server.scans;
 }
@@ -108,51 +173,89 @@ Figures medians(const std::vector<Figures>& rounds) {
   return all;
 }
 
+/// By workload. What fails is reported on stderr and left out.
+std::map<std::string, Figures> run_server(const Settings& settings, const Server& server,
+                                          const std::string& place, unsigned round) {
+  std::map<std::string, Figures> found;
+  const std::optional<Running> running = server.start(place);
+  if (!running) {
+    std::fprintf(stderr, "%s did not come up\n%s", server.name.c_str(),
+                 output_of("tail -n 5 '" + place + "/log'").c_str());
+    return found;
+  }
+  const Trial trial(settings, server, *running);
+  if (server.writes && !trial.load()) {
+    std::fprintf(stderr, "%s: the keys could not be loaded\n", server.name.c_str());
+    return found;
+  }
+  for (const Asked& asked : workloads(settings)) {
+    if (!suits(server, asked) || !wanted(settings.workloads, asked.name)) continue;
+    const bool of_latency = asked.half_of != nullptr || asked.connections == 1;
+    if (of_latency && settings.quick && settings.workloads.empty()) continue;
+    if (asked.half_of != nullptr && !found.contains(asked.half_of)) {
+      std::fprintf(stderr, "%s needs the workload %s\n", asked.name, asked.half_of);
+      continue;
+    }
+    const double rate = asked.half_of != nullptr ? found.at(asked.half_of).at("ops_per_s") / 2 : 0;
+    const auto figures = trial.measure(asked, round, rate);
+    if (!figures) continue;
+    std::fprintf(stderr, "round %u, %s, %s: %.0f/s\n", round, asked.name, server.name.c_str(),
+                 figures->at("ops_per_s"));
+    found[asked.name] = *figures;
+  }
+  if (!settings.strong || !wanted(settings.workloads, failover)) return found;
+  if (const auto figures = trial.fail_over(place))
+    found[failover] = *figures;
+  else
+    std::fprintf(stderr, "%s: no leader was found, or writes did not resume\n",
+                 server.name.c_str());
+  return found;
+}
+
 }  // namespace
 
-const std::vector<Asked>& workloads() {
-  static const std::vector<Asked> all{
-      {"get", "GET", "One key, any of them", Mix{.keys = KeyChoice::uniform}},
-      {"put", "PUT", "One key, any of them",
-       Mix{.read = 0, .update = 100, .keys = KeyChoice::uniform}},
+const std::vector<Asked>& workloads(const Settings& settings) {
+  constexpr Mix reads{.keys = KeyChoice::uniform};
+  constexpr Mix updates{.read = 0, .update = 100, .keys = KeyChoice::uniform};
+  constexpr const char* any_key = "One key, any of them";
+  constexpr const char* open_loop = "Open loop, at half the rate that the same server reached";
+  static const std::vector<Asked> usual{
+      {"get", "GET", any_key, reads},
+      {"get_half", "GET at half load", open_loop, reads, 1, Pattern::plain, 0, "get"},
+      {"get_one", "GET on one connection", any_key, reads, 1, Pattern::plain, 1},
+      {"put", "PUT", any_key, updates},
+      {"put_half", "PUT at half load", open_loop, updates, 1, Pattern::plain, 0, "put"},
+      {"put_one", "PUT on one connection", any_key, updates, 1, Pattern::plain, 1},
       {"mixed", "95 GETs to 5 PUTs", "A few keys are hot (zipfian)", Mix{.read = 95, .update = 5}},
-      {"batch", "Batches", "100 PUTs in one request, which counts as one",
-       Mix{.read = 0, .update = 100, .keys = KeyChoice::uniform}, 100},
+      {"batch", "Batches", "100 PUTs in one request, which counts as one", updates, 100},
       {"scan", "Scans", "Up to 100 keys from one on, in order, with their values",
        Mix{.read = 0, .scan = 100, .keys = KeyChoice::uniform}}};
-  return all;
+  static const std::vector<Asked> strong{
+      {"get", "GET", any_key, reads},
+      {"put", "PUT", any_key, updates},
+      {"cas", "Compare-and-set", "Each connection writes its own key, if it is unchanged", updates,
+       1, Pattern::compare_and_set},
+      {"txn", "Transactions", "Four PUTs, which nearly always cross Ouro's shards", updates, 4,
+       Pattern::transaction},
+      {"lock", "Lock hand-overs", "Eight connections acquire and release one lock", updates, 1,
+       Pattern::lock, 8}};
+  return settings.strong ? strong : usual;
 }
 
 Results run_all(const Settings& settings, const std::vector<Server>& servers,
                 const std::string& directory) {
   std::map<std::string, std::map<std::string, std::vector<Figures>>> found;
-  for (unsigned round = 0; round < settings.rounds; ++round) {
+  for (unsigned round = 1; round <= settings.rounds; ++round) {
     for (const Server& server : servers) {
       if (!wanted(settings.servers, server.name)) continue;
-      if (server.is_variant && settings.servers.empty()) continue;
+      const bool optional = server.is_variant || (settings.quick && server.large_keys != 0);
+      if (optional && settings.servers.empty()) continue;
       const std::string place = directory + "/" + server.name;
       std::filesystem::create_directories(place);
-      const std::optional<Running> running = server.start(place);
-      if (!running) {
-        std::fprintf(stderr, "%s did not come up\n%s", server.name.c_str(),
-                     output_of("tail -n 5 '" + place + "/log'").c_str());
-        continue;
-      }
-      const Trial trial(settings, server, *running);
-      if (server.writes && !trial.load()) {
-        std::fprintf(stderr, "%s: the keys could not be loaded\n", server.name.c_str());
-        continue;
-      }
-      for (const Asked& asked : workloads()) {
-        if (!suits(server, asked) || !wanted(settings.workloads, asked.name)) continue;
-        const auto figures = trial.measure(asked, round + 1);
-        if (!figures) continue;
-        std::fprintf(stderr, "round %u, %s, %s: %.0f/s\n", round + 1, asked.name,
-                     server.name.c_str(), figures->at("ops_per_s"));
-        found[asked.name][server.name].push_back(*figures);
-      }
+      for (auto& [workload, figures] : run_server(settings, server, place, round))
+        found[workload][server.name].push_back(std::move(figures));
+      std::filesystem::remove_all(place);
     }
-    for (const Server& server : servers) std::filesystem::remove_all(directory + "/" + server.name);
   }
   Results results;
   for (const auto& [workload, by_server] : found)

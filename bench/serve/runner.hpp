@@ -20,7 +20,12 @@ struct Settings {
   std::vector<std::string> servers;    ///< Empty: all.
   std::vector<std::string> workloads;  ///< Empty: all.
   std::string ouro;                    ///< The program; empty: the one built beside this.
+  std::string baseline;                ///< Another build of it, or empty.
+  unsigned small_memory_mib = 64;      ///< Of the node whose data is ten times as large.
+  unsigned shards = 8;
   bool json = false;
+  bool quick = false;  ///< The latency workloads and the large data set run only if they are named.
+  bool strong = false;  ///< The workloads of strong buckets, and a leader's failure.
 };
 
 /// One thing to ask for.
@@ -30,11 +35,20 @@ struct Asked {
   const char* what;
   client::Mix mix;
   unsigned batch = 1;
+  Pattern pattern = Pattern::plain;
+  std::size_t connections = 0;  ///< 0: as in the settings.
+  /// If set: an open loop at half the rate that the same server reached in that workload.
+  const char* half_of = nullptr;
 };
-const std::vector<Asked>& workloads();
+const std::vector<Asked>& workloads(const Settings& settings);
+
+/// In Results, the workload whose only figure is the "seconds" from a leader's death until writes
+/// succeed again.
+inline constexpr const char* failover = "failover";
 
 /// "ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us" (of all the server's processes, for each
-/// operation), "failed". Batches count as one operation.
+/// operation), "failed", "peak_mib" (of its largest process, so far). Batches count as one
+/// operation.
 using Figures = std::map<std::string, double>;
 
 /// By workload and server: the medians of all rounds.

@@ -1,5 +1,7 @@
 #include "bench/serve/servers.hpp"
 
+#include <signal.h>
+
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -137,9 +139,16 @@ std::optional<Running> start_beast(const std::string& directory) {
   return start_one(directory, {"/proc/self/exe", "--serve-by-beast", std::to_string(port)}, port);
 }
 
+client::SessionMaker make_redis(const Form& form) {
+  return [form] { return std::make_unique<RedisSession>(form); };
+}
+
+/// Gives each session a key of its own.
 template <class Session>
-client::SessionMaker make(const Form& form) {
-  return [form] { return std::make_unique<Session>(form); };
+client::SessionMaker make_numbered(const Form& form) {
+  return [form, next = std::make_shared<std::uint64_t>(0)] {
+    return std::make_unique<Session>(form, (*next)++);
+  };
 }
 
 client::SessionMaker make_ouro(const Form& form) {
@@ -154,18 +163,118 @@ client::SessionMaker make_file(const Form&) {
   return [] { return std::make_unique<FileSession>(); };
 }
 
+std::string version_of(const std::string& ouro) {
+  return first_line(output_of("'" + ouro + "' version"));
+}
+
+Server demo_server(const std::string& name, const std::string& version, const std::string& program,
+                   unsigned nodes) {
+  const auto start = [program, nodes](const std::string& place) {
+    return start_demo({program, "demo"}, place, nodes);
+  };
+  if (nodes == 1)
+    return {name, version, "synced on 1 node", "its last write", true, true, start, make_ouro};
+  return {name + "_3", version,  "synced on 2 of 3 nodes", "2 of 3 replicas agree", true, true,
+          start,       make_ouro};
+}
+
+Server large_server(const std::string& program, unsigned memory_mib) {
+  const std::string memory = std::to_string(memory_mib);
+  Server server = demo_server(
+      "ouro_large", version_of(program) + ", data ten times memory_mib=" + memory, program, 1);
+  const std::vector<std::string> command{
+      "env", "OURO_MEMORY_MIB=" + memory,
+      "OURO_MEMTABLE_MIB=" + std::to_string((memory_mib + 7) / 8), program, "demo"};
+  server.start = [command](const std::string& place) { return start_demo(command, place, 1); };
+  server.large_keys = (std::uint64_t{10} * memory_mib << 20) / value_bytes;
+  return server;
+}
+
+std::string curl_of(const client::Endpoint& node, const std::string& path) {
+  return "curl -sf --noproxy '*' --max-time 10 " + node.url() + path;
+}
+
+std::optional<Running> start_strong(const std::string& program, const std::string& directory,
+                                    unsigned shards) {
+  std::optional<Running> running = start_demo({program, "demo"}, directory, 3);
+  if (!running) return std::nullopt;
+  const std::string create = "'" + program +
+                             "' bucket set bench conflict=strong shards=" + std::to_string(shards) +
+                             " --node " + running->nodes.front().url();
+  // It is rejected until the nodes can reach each other.
+  for (int attempt = 0; attempt < 40; ++attempt) {
+    if (!output_of(create).empty()) return running;
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+  }
+  return std::nullopt;
+}
+
+/// That of the first shard.
+std::optional<std::size_t> kill_ouro_leader(const std::string& program, const Running& running,
+                                            const std::string& directory) {
+  const std::string shards = output_of(curl_of(running.nodes.front(), "/v1/shards/bench"));
+  const std::size_t first = shards.find(R"("leader":)");
+  for (unsigned i = 0; i < running.nodes.size() && first != std::string::npos; ++i) {
+    if (shards.find(R"("leader":")" + peer_name(i)) != first) continue;
+    std::string command = "'" + program;
+    command.append("' demo kill --dir '").append(directory).append("/data' ").append(peer_name(i));
+    if (!output_of(command + " && echo killed").empty()) return i;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::size_t> kill_etcd_leader(const Running& running, const std::string&) {
+  for (std::size_t i = 0; i < running.nodes.size(); ++i) {
+    const std::string metrics = curl_of(running.nodes[i], "/metrics");
+    if (output_of(metrics + " | grep '^etcd_server_is_leader 1'").empty()) continue;
+    ::kill(running.processes[i].pid(), SIGKILL);
+    return i;
+  }
+  return std::nullopt;
+}
+
+Server etcd_cluster(const std::string& version) {
+  Server server{"etcd_3",
+                version,
+                "synced on 2 of 3 nodes",
+                "linearizable",
+                true,
+                true,
+                [](const std::string& place) { return start_etcd(place, 3); },
+                make_numbered<EtcdSession>};
+  server.kill_leader = kill_etcd_leader;
+  return server;
+}
+
 }  // namespace
 
-std::vector<Server> servers(const std::string& ouro) {
-  std::vector<Server> all;
-  const std::string own = first_line(output_of("'" + ouro + "' version"));
-  const auto start_nodes = [ouro](unsigned nodes) {
-    return [ouro, nodes](const std::string& place) {
-      return start_demo({ouro, "demo"}, place, nodes);
-    };
+std::vector<Server> strong_servers(const std::string& ouro, unsigned shards) {
+  Server own =
+      demo_server("ouro", version_of(ouro) + ", " + std::to_string(shards) + " shards", ouro, 3);
+  own.consistency = "linearizable";
+  own.start = [ouro, shards](const std::string& place) {
+    return start_strong(ouro, place, shards);
   };
-  all.push_back(
-      {"ouro", own, "synced on 1 node", "its last write", true, true, start_nodes(1), make_ouro});
+  own.sessions = [](const Form& form) {
+    return form.pattern == Pattern::plain ? make_ouro(form) : make_numbered<StrongSession>(form);
+  };
+  own.kill_leader = std::bind_front(kill_ouro_leader, ouro);
+  std::vector<Server> all{own};
+  if (const std::string version = first_line(output_of("etcd --version")); !version.empty())
+    all.push_back(etcd_cluster(version));
+  return all;
+}
+
+std::vector<Server> servers(const std::string& ouro, const std::string& baseline,
+                            unsigned small_memory_mib) {
+  std::vector<Server> all;
+  const std::string own = version_of(ouro);
+  const auto add_nodes = [&](unsigned nodes) {
+    all.push_back(demo_server("ouro", own, ouro, nodes));
+    if (!baseline.empty())
+      all.push_back(demo_server("baseline", version_of(baseline) + ", baseline", baseline, nodes));
+  };
+  add_nodes(1);
   all.push_back({"ouro_tls", own + ", TLS and a token", "synced on 1 node", "its last write", true,
                  true, [ouro](const std::string& place) { return start_tls(ouro, place); },
                  make_ouro, true});
@@ -173,23 +282,21 @@ std::vector<Server> servers(const std::string& ouro) {
                  "its last write", true, true,
                  [ouro](const std::string& place) { return start_encrypted(ouro, place); },
                  make_ouro, true});
-  all.push_back({"ouro_3", own, "synced on 2 of 3 nodes", "2 of 3 replicas agree", true, true,
-                 start_nodes(3), make_ouro});
+  add_nodes(3);
   if (const std::string version = first_line(output_of("etcd --version")); !version.empty()) {
     all.push_back({"etcd", version, "synced on 1 node", "linearizable", true, true,
                    [](const std::string& place) { return start_etcd(place, 1); },
-                   make<EtcdSession>});
-    all.push_back({"etcd_3", version, "synced on 2 of 3 nodes", "linearizable", true, true,
-                   [](const std::string& place) { return start_etcd(place, 3); },
-                   make<EtcdSession>});
+                   make_numbered<EtcdSession>});
+    all.push_back(etcd_cluster(version));
   }
   if (const std::string version = first_line(output_of("redis-server --version")); !version.empty())
     all.push_back({"redis", version.substr(0, version.find(" sha")), "synced on 1 node",
-                   "its last write", true, false, start_redis, make<RedisSession>});
+                   "its last write", true, false, start_redis, make_redis});
   if (const std::string version = first_line(output_of("nginx -v")); !version.empty())
     all.push_back({"nginx", version, "none: a file", "none", false, false, start_nginx, make_file});
   all.push_back({"beast", "Boost.Beast, one thread", "none: memory", "none", false, false,
                  start_beast, make_file});
+  all.push_back(large_server(ouro, small_memory_mib));
   return all;
 }
 

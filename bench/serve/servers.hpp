@@ -38,10 +38,20 @@ struct Server {
   std::function<client::SessionMaker(const Form& form)> sessions;
   /// One node of Ouro with a security feature. It runs only if it is named.
   bool is_variant = false;
+  /// If not 0, it holds so many incompressible values instead of the usual keys.
+  std::uint64_t large_keys = 0;
+  /// Kills a Raft leader with SIGKILL, and returns its index in Running::nodes.
+  std::function<std::optional<std::size_t>(const Running& running, const std::string& directory)>
+      kill_leader = {};
 };
 
-/// Ouro's, and those peers that this machine has. `ouro` is the program.
-std::vector<Server> servers(const std::string& ouro);
+/// Ouro's, and those peers that this machine has. `ouro` is the program, and `baseline` another
+/// build of it or empty. `small_memory_mib` is for the node whose data is ten times as large.
+std::vector<Server> servers(const std::string& ouro, const std::string& baseline,
+                            unsigned small_memory_mib);
+
+/// Three nodes of Ouro with a strong bucket, and of etcd if this machine has it.
+std::vector<Server> strong_servers(const std::string& ouro, unsigned shards);
 
 /// Serves a fixed value of 1 KiB by a bare Beast server until it is ended: the limit of the stack.
 int serve_by_beast(std::uint16_t port);

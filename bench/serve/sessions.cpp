@@ -21,14 +21,32 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
   std::string body = "{\"ops\":[";
   for (unsigned i = 0; i < form_.batch; ++i) {
     body += i == 0 ? "" : ",";
+    const std::size_t size = form_.value.size();
+    const std::string_view value =
+        form_.noise.empty()
+            ? form_.value
+            : form_.noise.substr((operation.key + i) * size % (form_.noise.size() - size), size);
     body += R"({"op":"put","bucket":")" + options_.bucket + R"(","key":")" +
-            load_key(operation.key + i) + R"(","value":")" + form_.value + "\"}";
+            load_key(operation.key + i) + R"(","value":")";
+    body.append(value).append("\"}");
   }
   body += "]}";
   out += "POST /v1/batch HTTP/1.1\r\nHost: " + options_.host +
          (options_.token.empty() ? "" : "\r\nAuthorization: Bearer " + options_.token) +
          "\r\nContent-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
          "\r\n\r\n" + body;
+}
+
+client::Session::Taken OuroSession::take(std::string_view in, std::string& out) {
+  Taken taken = http_.take(in, out);
+  if (form_.batch == 1 || !taken.answered) return taken;
+  // A batch has status 200 even if some of its operations failed.
+  constexpr std::string_view status = R"("status":)";
+  const std::string_view response = in.substr(0, taken.bytes);
+  for (std::size_t at = response.find(status); at != response.npos;
+       at = response.find(status, at + 1))
+    if (response.substr(at + status.size()).find_first_of("45") == 0) taken.ok = false;
+  return taken;
 }
 
 void FileSession::ask(const Operation&, std::string& out) {

@@ -11,11 +11,27 @@
 
 namespace ouro::bench {
 
+/// What an update is.
+enum class Pattern : std::uint8_t {
+  plain,
+  compare_and_set,  ///< A conditional write of a key that only this connection writes.
+  lock,             ///< Acquiring and releasing the one lock that all connections share.
+  transaction,      ///< An atomic write of Form::batch keys.
+};
+
+enum class LockStep : std::uint8_t { lease, acquire, release };
+
+/// Leases are not renewed, so this bounds the length of a measurement of locks.
+constexpr unsigned lease_seconds = 600;
+
 /// What a workload makes of one operation.
 struct Form {
   std::string value;
   unsigned batch = 1;      ///< Keys that one update writes at once, from its own on.
   std::string token = {};  ///< For a server that requires one.
+  Pattern pattern = Pattern::plain;
+  /// If not empty, each value of Ouro's batches is another part of this, of the size of `value`.
+  std::string_view noise = {};
 };
 
 /// Ouro's POST /v1/batch; other operations as HttpSession.
@@ -24,12 +40,28 @@ class OuroSession final : public client::Session {
   OuroSession(client::HttpSessionOptions options, Form form)
       : http_(options), options_(std::move(options)), form_(std::move(form)) {}
   void ask(const client::Operation& operation, std::string& out) override;
-  Taken take(std::string_view in, std::string& out) override { return http_.take(in, out); }
+  Taken take(std::string_view in, std::string& out) override;
 
  private:
   client::HttpSession http_;
   client::HttpSessionOptions options_;
   Form form_;
+};
+
+/// The patterns other than plain, on Ouro's strong bucket "bench".
+class StrongSession final : public client::Session {
+ public:
+  StrongSession(Form form, std::uint64_t own_key) : form_(std::move(form)), own_key_(own_key) {}
+  void ask(const client::Operation& operation, std::string& out) override;
+  Taken take(std::string_view in, std::string& out) override;
+
+ private:
+  void acquire(std::string& out);
+
+  Form form_;
+  std::uint64_t own_key_;
+  std::string etag_, lease_;
+  LockStep step_ = LockStep::lease;
 };
 
 /// GET of one path, for servers of fixed files.
@@ -50,22 +82,29 @@ class RedisSession final : public client::Session {
   Form form_;
 };
 
-/// etcd's KV service over gRPC: Range, Put, Txn. As much of HTTP/2 (RFC 9113) as one request at a
+/// etcd's KV, Lease and Lock services over gRPC. As much of HTTP/2 (RFC 9113) as one request at a
 /// time needs: header blocks of answers are not decoded, a message tells success.
 class EtcdSession final : public client::Session {
  public:
-  explicit EtcdSession(Form form) : form_(std::move(form)) {}
+  EtcdSession(Form form, std::uint64_t own_key) : form_(std::move(form)), own_key_(own_key) {}
   void open(std::string& out) override;
   void ask(const client::Operation& operation, std::string& out) override;
   Taken take(std::string_view in, std::string& out) override;
 
  private:
   struct Frame;
+  void compare_and_set(std::string& out);
+  void acquire(std::string& out);
+  void conclude(std::string& out, Taken& taken);
   void call(std::string_view method, std::string message, std::string& out);
   void send_body(std::string& out);
   void take_frame(const Frame& frame, std::string& out, Taken& taken);
 
   Form form_;
+  std::uint64_t own_key_;
+  std::uint64_t revision_ = 0, lease_ = 0;  // 0: none yet
+  LockStep step_ = LockStep::lease;
+  std::string response_;                // kept unless the pattern is plain
   std::uint32_t stream_ = 0xffffffffU;  // the next is 1
   std::string body_;                    // of the request, as much as was not sent
   std::int64_t window_ = 65535;         // bytes that the server takes now

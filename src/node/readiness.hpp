@@ -26,7 +26,7 @@ class Readiness {
     if (!retired_.load()) return blocking_faults();
     Instant nobody{};
     told_.compare_exchange_strong(nobody, now);
-    return {"the node ends"};
+    return {"the node is shutting down"};
   }
 
   /// Replaces what the node has found wrong with itself. For one thread.

@@ -58,9 +58,9 @@ class Waiters {
       if (each->second.term == term) {
         each->second.outcome->send(index);
       } else {
-        each->second.outcome->send(Error{
-            ErrorCode::not_leader,
-            "another leader's entry took the proposal's place: it was not carried out, try again"});
+        each->second.outcome->send(
+            Error{ErrorCode::not_leader,
+                  "the proposal was overwritten by a new leader and not applied: try again"});
       }
     }
     proposals_.erase(begin, end);
@@ -68,8 +68,7 @@ class Waiters {
   /// A snapshot came in place of the entries up to `index`.
   void skipped(Index index) {
     const Error unknown{ErrorCode::connection_lost,
-                        "a snapshot took the place of the log: whether the proposal is in it is "
-                        "not known"};
+                        "a snapshot replaced the log: the proposal's outcome is unknown"};
     end_proposals(proposals_.upper_bound(index), unknown);
   }
 

@@ -25,7 +25,7 @@ Task<Result<T>> on_lane(Lane& lane, Work work) {
 }
 
 inline Error disk_too_late() {
-  return {ErrorCode::timeout, "the disk was too busy to answer in time: try again later"};
+  return {ErrorCode::timeout, "timed out waiting for the disk: try again later"};
 }
 
 /// The same for somebody who waits with patience, in a line. Error busy: it is full; timeout: as
@@ -37,7 +37,8 @@ Task<Result<T>> on_lane(Lane& lane, Line& line, Patience patience, Work work) {
   if (patience.over()) co_return disk_too_late();
   std::shared_ptr<void> place = line.take_place();
   if (!place)
-    co_return Error{ErrorCode::busy, "too many wait for this node's disk: try again later"};
+    co_return Error{ErrorCode::busy,
+                    "too many requests are waiting for this node's disk: try again later"};
   auto in_time = [patience, place = std::move(place), work = std::move(work)]() -> Result<T> {
     if (patience.over()) return disk_too_late();
     return work();

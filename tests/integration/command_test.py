@@ -46,6 +46,15 @@ class Words(ClusterTest):
         self.assertNotIn(b"maybe", self.ouro("bucket", "list").stdout)
         self.assertEqual(self.ouro("bucket", "drop", "maybe", "--dry-run").returncode, NOT_FOUND)
 
+    def test_a_ttl_may_have_a_unit(self):
+        self.assertIn(b"Ouro-TTL: 3600", self.ouro("put", "b", "k", "v", "--ttl", "1h", "--curl").stdout)
+        for typed, seconds in (("90s", 90), ("15m", 900), ("1h", 3600), ("7d", 604800)):
+            would = self.ouro("bucket", "set", "maybe", f"ttl={typed}", "--dry-run", "--json")
+            self.assertEqual(json.loads(would.stdout)["ttl"], seconds)
+        for typed in ("1x", "h", f"{2**63}m"):
+            self.assertIn(b"ttl", self.ouro("bucket", "set", "maybe", f"ttl={typed}").stderr)
+        self.assertNotIn(b"maybe", self.ouro("bucket", "list").stdout)
+
     def test_a_value_comes_from_a_file_and_keeps_its_type(self):
         path = pathlib.Path(self.temporary) / "value"
         path.write_bytes(b"from a file")

@@ -1,7 +1,9 @@
 // `ouro bucket`: how buckets keep their keys.
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/strong_commands.hpp"
+#include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
@@ -11,9 +13,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <limits>
 #include <optional>
-#include "cli/commands/used_buckets.hpp"
-#include "cli/plural.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -110,6 +111,16 @@ int list_buckets(const Reach& reach) {
   });
 }
 
+/// Converts a TTL with one of the units of `--ttl`. Returns nothing for another unit or on
+/// overflow.
+std::optional<std::uint64_t> ttl_seconds(std::uint64_t count, char unit) {
+  constexpr std::array<std::uint64_t, 4> factors{1, 60, 3600, 86'400};
+  const std::size_t at = std::string_view("smhd").find(unit);
+  if (at >= factors.size() || count > std::numeric_limits<std::uint64_t>::max() / factors.at(at))
+    return std::nullopt;
+  return count * factors.at(at);
+}
+
 /// "ttl=3600" as a member of a JSON object: numbers and truth values are what they look like.
 std::optional<std::pair<std::string, Json>> parse_property(const std::string& typed) {
   const std::size_t equals = typed.find('=');
@@ -120,6 +131,8 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (error == std::errc{} && end == value.data() + value.size() && name != "placement")
     return std::pair(name, Json(number));
+  if (name == "ttl" && error == std::errc{} && end + 1 == value.data() + value.size())
+    if (const auto seconds = ttl_seconds(number, *end)) return std::pair(name, Json(*seconds));
   return std::pair(name, Json(value));
 }
 
@@ -220,7 +233,7 @@ int truncate_bucket(const BucketArguments& arguments) {
 void add_buckets(CLI::App& app, Chosen& chosen) {
   CLI::App& group = add_command(app, "bucket", "Manage buckets and their properties",
                                 "  ouro bucket list\n"
-                                "  ouro bucket set sessions ttl=3600 conflict=lww\n"
+                                "  ouro bucket set sessions ttl=1h conflict=lww\n"
                                 "  ouro bucket set users placement=/ require_context=true");
   group.require_subcommand(1);
   const auto arguments = std::make_shared<BucketArguments>();

@@ -1,6 +1,7 @@
 #include "net/http/http_connection.hpp"
 
 #include "base/check.hpp"
+#include "runtime/http_deferral.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -183,8 +184,19 @@ bool HttpConnection::on_head(std::string_view bytes) {
     if (!shared_->options.is_monitoring(head)) return refuse_over_limit();
     traits_.keep_alive = false;
   }
+  return admit();
+}
+
+bool HttpConnection::admit() {
+  const HttpHead& head = request_.head;
   HttpHandler::Admission admission = shared_->handler.admit(head);
   request_.head.route = admission.route;
+  if (admission.refusal.status == http_undecided) {
+    undecided_ = true;
+    phase_ = Phase::answering;
+    start_answer();
+    return true;
+  }
   if (admission.refusal.status != 0) {
     if (head.chunked || head.content_length > 0) admission.refusal.close = true;
     respond(std::move(admission.refusal));
@@ -261,6 +273,11 @@ bool HttpConnection::step_answer() {
   response_.reset();
   request_.body = SharedBytes();
   body_permit_.release();
+  if (std::exchange(undecided_, false)) {
+    phase_ = Phase::body;
+    if (response.status == http_undecided) return admit();
+    response.close = true;  // the body is still unread
+  }
   if (response.status == 0)
     return refuse({.status = 500, .code = "internal", .detail = "the request failed unexpectedly"});
   respond(std::move(response));

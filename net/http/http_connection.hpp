@@ -104,6 +104,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool step();
   bool step_head();
   bool on_head(std::string_view bytes);
+  bool admit();
   bool skip_empty_lines();
   bool begin_body(const HttpHandler::Admission& admission);
   bool start_body();
@@ -147,6 +148,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool writing_ = false;
   bool last_ = false;  ///< The last response is in the batch.
   bool head_started_ = false;
+  bool undecided_ = false;    ///< The handler is working on the head alone.
   bool unframed_ = false;     ///< The last response is a stream that ends with the connection.
   unsigned empty_lines_ = 0;  ///< Skipped since the last request.
   std::optional<ConnectionLimit> over_limit_;  ///< Set until its only request arrives.

@@ -11,6 +11,7 @@
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/trouble.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/http_deferral.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -21,6 +22,17 @@
 
 namespace ouro::api {
 namespace {
+
+/// Its address is the HttpHead::route of a request whose admission is undecided.
+constexpr char undecided_route = 0;
+
+bool announces_body(const HttpHead& head) { return head.chunked || head.content_length > 0; }
+
+HttpResponse undecided() {
+  HttpResponse response;
+  response.status = http_undecided;
+  return response;
+}
 
 Task<HttpResponse> ready(HttpResponse response) { co_return response; }
 
@@ -129,15 +141,15 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   const Route* const route = match ? match->route : nullptr;
   const Instant now = services_.clock.now();
   const Checked<Caller> caller = gate_->authenticate(head, route, now);
-  const bool small = !head.chunked && head.content_length <= small_body;
-  if (!caller && small && route != nullptr && gate_->awaits_token(head, now)) return std::nullopt;
+  if (!caller && route != nullptr && gate_->awaits_token(head, now))
+    return announces_body(head) ? std::optional(undecided()) : std::nullopt;
   if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {
     const Asked asked = this->asked(head);
     const Caller refused = caller ? *caller : Caller(gate_, route, nullptr);
     gate_->record_refusal({refused, head, asked.request_id}, *problem);
     return problem_response(*problem, asked);
   }
-  if (route == nullptr || (!head.chunked && head.content_length == 0)) return std::nullopt;
+  if (route == nullptr || !announces_body(head)) return std::nullopt;
   Checked<Named> named = Named();
   if (needs_name(route->permission)) named = read_target(*match, head.target, query_plus_);
   if (!named) return problem_response(named.error(), asked(head));
@@ -155,6 +167,7 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   if (!problem && gate_ != nullptr && gate_->enabled())
     if (std::optional<HttpResponse> refusal = refuse_access(head, match)) {
       admission.refusal = *std::move(refusal);
+      if (admission.refusal.status == http_undecided) admission.route = &undecided_route;
       return admission;
     }
   if (!problem && !match) problem = match.error();
@@ -166,11 +179,21 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   return admission;
 }
 
-Task<HttpResponse> Handler::answer(HttpRequest& request) { return dispatch(request, true); }
+Task<HttpResponse> Handler::answer(HttpRequest& request) {
+  return request.head.route == &undecided_route ? answer_when_confirmed(request)
+                                                : dispatch(request, true);
+}
 
 Task<HttpResponse> Handler::answer_when_confirmed(HttpRequest& request) {
-  static_cast<void>(co_await gate_->confirm_grants(request.received));  // dispatch() finds out
-  co_return co_await dispatch(request, false);
+  static_cast<void>(co_await gate_->confirm_grants(request.received));  // authenticate() finds out
+  const HttpHead& head = request.head;
+  if (head.route != &undecided_route) co_return co_await dispatch(request, false);
+  const Route* const route = route_of(head.method, head.target);
+  const Checked<Caller> caller = gate_->authenticate(head, route, request.received);
+  if (caller) co_return undecided();
+  const Asked asked = this->asked(head);
+  gate_->record_refusal({Caller(gate_, route, nullptr), head, asked.request_id}, caller.error());
+  co_return problem_response(caller.error(), asked);
 }
 
 Task<HttpResponse> Handler::dispatch(HttpRequest& request, bool may_wait) {
@@ -208,8 +231,9 @@ Task<HttpResponse> Handler::dispatch(HttpRequest& request, bool may_wait) {
 }
 
 void Handler::answered(const HttpHead& head, const HttpResponse& response, Duration taken) {
-  const Route* const route = head.route != nullptr ? static_cast<const Route*>(head.route)
-                                                   : route_of(head.method, head.target);
+  const bool routed = head.route != nullptr && head.route != &undecided_route;
+  const Route* const route =
+      routed ? static_cast<const Route*>(head.route) : route_of(head.method, head.target);
   if (services_.counts != nullptr) services_.counts->add(route, response.status);
   const bool late = slow_ > Duration() && taken > slow_;
   if (!services_.trouble || route == nullptr || (response.status < 500 && !late)) return;

@@ -1,6 +1,7 @@
 #include "api/http/read_only.hpp"
 
 #include "runtime/coroutine.hpp"
+#include "runtime/http_deferral.hpp"
 
 #include <algorithm>
 #include <array>
@@ -22,7 +23,8 @@ bool only_asks(const HttpHead& head) {
 
 HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
   Admission admission = inner_.admit(head);
-  if (!closed_ || only_asks(head) || admission.refusal.status == 401) return admission;
+  const unsigned status = admission.refusal.status;
+  if (!closed_ || only_asks(head) || status == 401 || status == http_undecided) return admission;
   admission = Admission();
   admission.refusal = inner_.refuse(
       403, "read_only",

@@ -40,7 +40,7 @@ Status load_token(const ConnectionFlags& flags, Connection& connection) {
   } else {
     connection.token_file = flag_or_variable(flags.token_file, "OURO_TOKEN_FILE");
     if (connection.token_file.empty()) return {};
-    const Result<std::string> text = net::read_credential_file(connection.token_file, "token file");
+    const Result<std::string> text = net::read_secret_file(connection.token_file, "token file");
     if (!text) return bad_connection_flag(text.error().message);
     token = parse_bearer_token(*text, "the token file " + connection.token_file);
   }

@@ -157,7 +157,7 @@ constexpr std::array table{
     plain<&Config::admin_token_file>(
         {.name = "admin_token_file",
          .value = "FILE",
-         .help = "File with a token that the node enrolls, once, for the user admin.",
+         .help = "File with a token, or its digest, that the node enrolls once for the user admin.",
          .live = true}),
     plain<&Config::auth_max_staleness_seconds>(
         {.name = "auth_max_staleness_seconds",

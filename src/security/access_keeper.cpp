@@ -141,8 +141,8 @@ bool AccessKeeper::may_trust_disk(const raft::GroupStatus& group) const {
 
 Task<void> AccessKeeper::enroll() {
   next_enrollment_ = clock_.now() + leader_timeout;
-  const std::string text = parts_.control.settings()->admin_token;
-  const std::optional<TokenParts> token = parse_token(text);
+  const std::optional<TokenDigest> token =
+      parse_admin_token(parts_.control.settings()->admin_token);
   const std::shared_ptr<const cluster::State> state = parts_.control.state();
   if (state->feature_level < 2) {
     warn_once(
@@ -151,7 +151,7 @@ Task<void> AccessKeeper::enroll() {
     co_return;
   }
   if (!token) co_return;
-  const std::string id(token->id);
+  const std::string& id = token->id;
   if (std::ranges::find(state->access.enrolled, id) != state->access.enrolled.end()) {
     if (!state->access.tokens.contains(id))
       warn_once("the token in admin_token_file was revoked and stays invalid");
@@ -159,8 +159,8 @@ Task<void> AccessKeeper::enroll() {
   }
   cluster::ChangeAccess change;
   change.enroll = true;
-  change.tokens[id] = cluster::AccessToken{std::string(cluster::admin_name),
-                                           secure_digest(token->stem), clock_.wall(), 0, 0};
+  change.tokens[id] =
+      cluster::AccessToken{std::string(cluster::admin_name), token->digest, clock_.wall(), 0, 0};
   Task<Result<cluster::Applied>> proposed = parts_.administration.carry_out(
       std::move(change), "admin_token_file", clock_.now() + enrollment_timeout);
   const Result<cluster::Applied> applied = co_await std::move(proposed);

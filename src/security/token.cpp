@@ -12,6 +12,7 @@
 namespace ouro::security {
 namespace {
 
+constexpr std::string_view digest_prefix = "ouro-digest_";
 constexpr std::size_t secret_digits = 64;
 constexpr std::size_t secret_offset = token_prefix.size() + cluster::token_id_size + 1;
 constexpr std::size_t stem_size = secret_offset + secret_digits;
@@ -50,9 +51,33 @@ std::optional<TokenParts> parse_token(std::string_view text) {
   return parts;
 }
 
+std::string token_digest_text(std::string_view token) {
+  return fmt::format("{}{}_{}", digest_prefix,
+                     token.substr(token_prefix.size(), cluster::token_id_size),
+                     hex_of(secure_digest(token)));
+}
+
+std::optional<TokenDigest> parse_admin_token(std::string_view text) {
+  static_assert(secret_digits == 2 * cluster::token_digest_size, "both forms have one shape");
+  const bool is_digest = text.starts_with(digest_prefix);
+  const std::string shaped =
+      is_digest ? std::string(token_prefix).append(text.substr(digest_prefix.size()))
+                : std::string(text);
+  const std::optional<TokenParts> parts = parse_token(shaped);
+  if (!parts || parts->epoch != 0) return std::nullopt;
+  if (!is_digest) return TokenDigest{std::string(parts->id), secure_digest(text)};
+  TokenDigest token{std::string(parts->id), {}};
+  for (std::size_t at = secret_offset; at < stem_size; at += 2) {
+    unsigned char byte = 0;
+    std::from_chars(shaped.data() + at, shaped.data() + at + 2, byte, 16);
+    token.digest += static_cast<char>(byte);
+  }
+  return token;
+}
+
 Status check_admin_token(std::string_view text) {
+  if (parse_admin_token(text)) return {};
   const std::optional<TokenParts> parts = parse_token(text);
-  if (parts && parts->epoch == 0) return {};
   return Error{
       ErrorCode::invalid_argument,
       std::string(parts ? "it holds a token that a cluster issued" : "it does not hold a token") +

@@ -33,7 +33,19 @@ std::string issued_token(std::string_view stem, Epoch epoch);
 /// Nothing unless `text` is exactly what one of the two functions above returns.
 std::optional<TokenParts> parse_token(std::string_view text);
 
-/// Error invalid_argument unless `text` is a token without an epoch. Never quotes the text.
+/// What the cluster stores of a token. It verifies the token, but cannot stand in for it.
+struct TokenDigest {
+  std::string id;
+  std::string digest;  ///< secure_digest() of the stem.
+};
+
+/// "ouro-digest_<id>_<digest in hexadecimal>" for a token from generate_token().
+std::string token_digest_text(std::string_view token);
+
+/// Nothing unless `text` is from generate_token() or token_digest_text().
+std::optional<TokenDigest> parse_admin_token(std::string_view text);
+
+/// Error invalid_argument unless parse_admin_token() accepts `text`. Never quotes the text.
 Status check_admin_token(std::string_view text);
 
 /// SHA-256: 32 bytes.

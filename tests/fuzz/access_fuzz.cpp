@@ -30,6 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto token = security::parse_token(text))
     check(token->epoch == 0 ? text == token->stem
                             : text == security::issued_token(token->stem, token->epoch));
+  if (const auto admin = security::parse_admin_token(text))
+    check(admin->id.size() == cluster::token_id_size &&
+          admin->digest.size() == cluster::token_digest_size);
   if (const auto request = api::parse_token_request(text))
     check(request->ttl_seconds <= api::token_ttl_max);
   cluster::ChangeAccess change;

@@ -70,6 +70,7 @@ class HttpClientTest(unittest.TestCase):
             assert done.returncode == 0, done.stderr
         cls.token_file = cls.root / "token"
         cls.token_file.write_text(TOKEN + "\n")
+        cls.token_file.chmod(0o600)
         cls.trust = ["--ca-file", cls.own / "ca.crt"]
 
     def server(self, tls=False, client_certificates=False, certificate=None):

@@ -1,13 +1,20 @@
 """Nodes with credentials from `ouro security`, and a proxy that records their peer traffic."""
+import json
+import os
 import pathlib
 import select
 import shutil
 import socket
+import subprocess
 import tempfile
 import threading
 import unittest
 
 import cluster
+
+
+def tool(*arguments, **options):
+    return subprocess.run(list(map(str, arguments)), capture_output=True, check=True, timeout=60, **options).stdout
 
 
 class SecureNodesTest(unittest.TestCase):
@@ -48,6 +55,21 @@ class SecureNodesTest(unittest.TestCase):
     def flags(self, process):
         return ["--node", f"https://127.0.0.1:{process.node.port}", "--ca-file", self.security / "ca.crt",
                 "--token-file", self.security / "admin.token"]
+
+    def sign(self, name, issuer, *extensions):
+        """An RSA certificate from the openssl command."""
+        signer = ["-CA", self.root / f"{issuer}.crt", "-CAkey", self.root / f"{issuer}.key"] if issuer else []
+        tool("openssl", "req", "-x509", "-config", os.devnull, "-newkey", "rsa:2048", "-noenc", "-subj", f"/CN={name}",
+             "-keyout", self.root / f"{name}.key", "-out", self.root / f"{name}.crt", *signer,
+             *(word for extension in extensions for word in ("-addext", extension)))
+        return (self.root / f"{name}.crt").read_text()
+
+    def commit(self, process):
+        """Commits what is staged, and waits for its end."""
+        plan = json.loads(self.ouro("cluster", "plan", "--json", *self.flags(process)))
+        self.ouro("cluster", "commit", "--yes", "--plan", plan["hash"], *self.flags(process))
+        cluster.wait_until(lambda: process.node.ask("GET", "/v1/cluster").json()["change"] is None, 120,
+                           "the change ends")
 
     def fails(self, process, *more):
         """What a node prints that exits with an error."""

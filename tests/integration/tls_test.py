@@ -14,11 +14,7 @@ import unittest
 
 import cluster
 from cluster import run_ouro, wait_until
-from secure_nodes import SecureNodesTest
-
-
-def tool(*arguments, **options):
-    return subprocess.run(list(map(str, arguments)), capture_output=True, check=True, timeout=60, **options).stdout
+from secure_nodes import SecureNodesTest, tool
 
 
 def connect(node, context=None, port=None):
@@ -152,6 +148,27 @@ class SetUp(SecureNodesTest):
             self.assertEqual(path.stat().st_mode & 0o077 == 0, path.suffix != ".crt", path)
         self.assertFalse((node / "ca.key").exists())
 
+    def test_a_node_gets_no_admin_credential(self):
+        files, process = self.issue("n1"), self.process("n1")
+        self.assertEqual([path for path in files.iterdir() if self.token[22:] in path.read_text()], [])
+        process.start("--security-dir", str(files))
+        self.assertEqual(process.node.ask("GET", "/v1/auth/whoami").json()["user"], "admin")
+        digest = (files / "admin.token.digest").read_text().strip()
+        for text in (digest, digest.replace("-digest", "")):
+            client = process.node.with_token(text)
+            self.addCleanup(client.disconnect)
+            self.assertEqual(client.ask("GET", "/v1/auth/whoami").status, 401)
+
+        self.ouro("token", "generate", self.root / "new.token")
+        shutil.copy(self.root / "new.token.digest", files / "admin.token.digest")
+        process.process.send_signal(signal.SIGHUP)
+        flags = [*self.flags(process)[:-1], self.root / "new.token"]
+        wait_until(lambda: run_ouro("user", "list", *flags).returncode == 0, 30, "the new token is enrolled")
+        (self.root / "new.token").chmod(0o440)
+        self.ouro("user", "list", *flags)
+        (self.root / "new.token").chmod(0o644)
+        self.assertIn(b"readable or writable by all users", run_ouro("user", "list", *flags).stderr)
+
     def test_nothing_is_overwritten_by_a_second_init_or_a_renewal(self):
         node = self.issue("n1")
         (node / "master.key").write_text("rotated")
@@ -254,16 +271,11 @@ class Membership(SecureNodesTest):
             except ssl.SSLCertVerificationError:
                 return False
 
-        def commit():
-            plan = json.loads(self.ouro("cluster", "plan", "--json", *self.flags(first)))
-            self.ouro("cluster", "commit", "--yes", "--plan", plan["hash"], *self.flags(first))
-            wait_until(lambda: first.node.ask("GET", "/v1/cluster").json()["change"] is None, 120, "the change ends")
-
         wait_until(recorded, 30, "both nodes use the new CA")
         first.node.put("moved", b"value")
-        commit()  # transfers open new connections
+        self.commit(first)  # transfers open new connections
         self.ouro("cluster", "leave", "n2", *self.flags(first))
-        commit()
+        self.commit(first)
         self.assertEqual(second.process.wait(60), 0, second.text())
         self.assertEqual(first.node.get("moved").body, b"value")
 
@@ -277,14 +289,6 @@ class Membership(SecureNodesTest):
         outsider.launch("--security-dir", str(files), "--join", first.peer)
         wait_until(lambda: "was rejected" in first.text() and "unknown ca" in outsider.text(), 30, "both say why")
         self.assertEqual(self.members(first), ["n1"])
-
-    def sign(self, name, issuer, *extensions):
-        """An RSA certificate from the openssl command."""
-        signer = ["-CA", self.root / f"{issuer}.crt", "-CAkey", self.root / f"{issuer}.key"] if issuer else []
-        tool("openssl", "req", "-x509", "-config", os.devnull, "-newkey", "rsa:2048", "-noenc", "-subj", f"/CN={name}",
-             "-keyout", self.root / f"{name}.key", "-out", self.root / f"{name}.crt", *signer,
-             *(word for extension in extensions for word in ("-addext", extension)))
-        return (self.root / f"{name}.crt").read_text()
 
     def test_certificates_of_another_ca_with_an_intermediate_work(self):
         authority = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign"]

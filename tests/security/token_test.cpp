@@ -44,6 +44,21 @@ TEST_CASE("a token that a cluster issued is no admin token, and the error does n
   CHECK(check_admin_token("password").has_error());
 }
 
+TEST_CASE("the digest of an admin token enrolls the same token, and is no token itself") {
+  SeededRandom random(4);
+  const std::string token = generate_token(random);
+  const std::string text = token_digest_text(token);
+  CHECK(text.find(token.substr(22)) == std::string::npos);
+  CHECK_FALSE(parse_token(text).has_value());
+  for (const std::string& form : {token, text}) {
+    const TokenDigest parsed = parse_admin_token(form).value();
+    CHECK(parsed.id == token.substr(5, 16));
+    CHECK(parsed.digest == secure_digest(token));
+  }
+  for (const std::string& bad : {text + "0", text + "_1", text.substr(0, text.size() - 1)})
+    CHECK(check_admin_token(bad).has_error());
+}
+
 TEST_CASE("the digest is SHA-256") {
   CHECK(hex_of(secure_digest("abc")) ==
         "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");

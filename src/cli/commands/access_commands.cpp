@@ -5,9 +5,9 @@
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "cli/tls/security_directory.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/secret_file.hpp"
-#include "net/os/system_random.hpp"
 #include "runtime/url.hpp"
 #include "security/token.hpp"
 
@@ -199,11 +199,11 @@ int run_token_revoke(const AccessArguments& arguments) {
 }
 
 int run_token_generate(const AccessArguments& arguments) {
-  net::SystemRandom random;
   Status status = check_new_token_file(arguments.file);
-  if (status) status = write_token_file(arguments.file, security::generate_token(random));
+  if (status) status = write_admin_token(arguments.file);
   if (!status) return token_file_failure(status, "");
-  say("wrote " + arguments.file + "; it becomes valid when a node reads it as admin_token_file");
+  say("wrote " + arguments.file + "; it becomes valid when a node reads " + arguments.file +
+      ".digest as admin_token_file");
   return done;
 }
 

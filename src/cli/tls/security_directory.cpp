@@ -57,6 +57,15 @@ Status copy_secret_if_absent(const std::string& from, const std::string& to) {
 
 }  // namespace
 
+Status write_admin_token(const std::string& path) {
+  net::SystemRandom random;
+  const std::string token = security::generate_token(random);
+  const Status written = net::write_credential_file(
+      path + ".digest", security::token_digest_text(token) + "\n", FileAccess::owner);
+  if (!written) return written.error();
+  return net::write_credential_file(path, token + "\n", FileAccess::owner);
+}
+
 bool path_is_taken(const std::string& path) {
   struct stat status {};
   return ::lstat(path.c_str(), &status) == 0 || errno != ENOENT;
@@ -82,9 +91,7 @@ Status SecurityDirectory::initialize(std::chrono::days lifetime) const {
   net::SystemRandom random;
   Status written = net::write_credential_file(file(files::master_key), generate_key_file(random),
                                               FileAccess::owner);
-  if (written)
-    written = net::write_credential_file(
-        file(files::admin_token), security::generate_token(random) + "\n", FileAccess::owner);
+  if (written) written = write_admin_token(file(files::admin_token));
   if (!written) return written;
   return write_pair(net::create_authority(lifetime), file(files::ca_certificate),
                     file(files::ca_key));
@@ -100,7 +107,7 @@ Status SecurityDirectory::issue_node(const std::string& node, const std::vector<
   const SecurityDirectory target(node_dir(node));
   Status written = make_private_directories(target.path_);
   if (!has_node(node))
-    for (const std::string_view name : {files::admin_token, files::master_key})
+    for (const std::string_view name : {files::admin_token_digest, files::master_key})
       if (written) written = copy_secret_if_absent(file(name), target.file(name));
   if (written)
     written = net::write_credential_file(target.file(files::ca_certificate),

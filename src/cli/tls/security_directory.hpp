@@ -15,6 +15,7 @@ namespace security_files {
 inline constexpr std::string_view ca_certificate = "ca.crt";
 inline constexpr std::string_view ca_key = "ca.key";
 inline constexpr std::string_view admin_token = "admin.token";
+inline constexpr std::string_view admin_token_digest = "admin.token.digest";
 inline constexpr std::string_view master_key = "master.key";
 inline constexpr std::string_view node_certificate = "node.crt";
 inline constexpr std::string_view node_key = "node.key";
@@ -43,7 +44,7 @@ class SecurityDirectory {
   Status initialize(std::chrono::days lifetime) const;
 
   /// Writes a new key and certificate, and the CA's certificate, to node_dir(). The first time it
-  /// also copies the admin token and the master key; a renewal leaves those alone.
+  /// also copies the admin token's digest and the master key; a renewal leaves those alone.
   Status issue_node(const std::string& node, const std::vector<std::string>& hosts,
                     std::chrono::days lifetime) const;
 
@@ -52,6 +53,10 @@ class SecurityDirectory {
  private:
   std::string path_;
 };
+
+/// Writes a new admin token to `path`, and its digest, which is all that nodes need, to
+/// `path`.digest.
+Status write_admin_token(const std::string& path);
 
 /// Whether there is anything at `path`, even a dangling link or something that cannot be examined.
 bool path_is_taken(const std::string& path);

@@ -80,8 +80,8 @@ void fill_from_security_dir(Config& config, const std::function<bool(const std::
   fill(config.peer_ca_file, path(security_files::ca_certificate));
   if (config.encryption_key_command.empty() && exists(path(security_files::master_key)))
     fill(config.encryption_key_file, path(security_files::master_key));
-  if (exists(path(security_files::admin_token)))
-    fill(config.admin_token_file, path(security_files::admin_token));
+  for (const auto file : {security_files::admin_token, security_files::admin_token_digest})
+    if (exists(path(file))) fill(config.admin_token_file, path(file));
   if (!config.origins.contains("auth")) config.auth = "required";
 }
 

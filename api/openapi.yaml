@@ -461,6 +461,7 @@ paths:
       summary: Drop or truncate a bucket
       description: >-
         Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
+        Needs the verbs bucket_admin and delete on the whole bucket.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
       responses:

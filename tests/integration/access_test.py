@@ -143,6 +143,18 @@ class Roles(Users, ClusterTest):
             if "get" in methods and "{" not in path and path != "/v1/events":
                 self.assertNotIn(b"planted5e1", operator.ask("GET", path).body, path)
 
+    def test_dropping_or_truncating_a_bucket_needs_delete_on_all_its_keys(self):
+        operator = self.as_user(self.add_user("otto", role="operator")["token"])
+        grants = [{"bucket": "doomed", "verbs": ["bucket_admin"]}, {"bucket": "doomed", "verbs": ["delete"]}]
+        partial = self.as_user(self.add_user("part", [grants[0], {**grants[1], "prefix": "k"}])["token"])
+        self.expect(201, send(operator, "PUT", "/v1/buckets/doomed", {}))
+        self.expect(201, self.admin.put("k", b"v", bucket="doomed"))
+        for user in (operator, partial):
+            for query in ("", "?keep=properties"):
+                self.expect(403, user.ask("DELETE", f"/v1/buckets/doomed{query}"))
+        self.expect(200, self.admin.get("k", bucket="doomed"))
+        self.expect(204, self.as_user(self.add_user("whole", grants)["token"]).ask("DELETE", "/v1/buckets/doomed"))
+
     def test_a_cursor_names_no_key_of_another_tenant(self):
         # In one partition, so the first page of 1000 keys stops at the other tenant's key.
         self.expect(201, send(self.admin, "PUT", "/v1/buckets/mixed", {"watch": True, "placement": "/"}))

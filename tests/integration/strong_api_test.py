@@ -271,6 +271,9 @@ class Roles(StrongTest):
                        other.put("k", b"v", bucket=self.bucket, Ouro_Lease=lease)):
             self.assert_problem(answer, 403, "forbidden")
         self.assertEqual((other.ask("GET", locks).json()["locks"], other.ask("GET", path).json()["locks"]), ([], []))
+        audit = self.cluster.directory / "n1"
+        wait_until(lambda: sum(file.read_text().count("lease belongs to another user")
+                               for file in audit.rglob("access-*.jsonl")) == 4, 20, "the denials are audited")
         self.assertEqual(self.node.ask("DELETE", path).status, 204)
 
     def test_renewals_are_exempt_from_the_rate_limit(self):

@@ -271,6 +271,10 @@ Task<HttpResponse> put_bucket(Call call) {
 }
 
 Task<HttpResponse> delete_bucket(Call call) {
+  // Configuring a bucket does not entitle anyone to destroy its keys. A restore replaces them.
+  if (!call.caller.may(Verb::backup))
+    if (const auto denied = check_bucket(call, Verb::remove, call.name.bucket))
+      co_return problem_response(*denied, call.asked);
   const std::optional<bool> keeps = keeps_properties(call.query);
   if (!keeps)
     co_return problem_response(Problem(400, "bad_parameter", "keep must be \"properties\""),

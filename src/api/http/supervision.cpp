@@ -2,6 +2,7 @@
 
 #include "api/http/access_gate.hpp"
 #include "api/http/access_watch.hpp"
+#include "cluster/state/access_rules.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <optional>
@@ -48,7 +49,8 @@ Task<HttpResponse> run_supervised(RouteRunner run, Call call) {
   if (const auto event = audit_event_of(route); event && caller.principal() != nullptr) {
     AuditRecord record{*event, audit_outcome_of(response.status), response.status,
                        route.permission.verbs, name.bucket};
-    if (name.bucket.empty()) record.name = name.key;
+    // What is not a valid name may be a whole token, sent in the place of its id.
+    if (name.bucket.empty() && cluster::check_access_name("user", name.key)) record.name = name.key;
     if (!name.bucket.empty() && !name.key.empty()) record.key = name.key;
     record.detail = description;
     write_audit(gate.control(), gate.clock().wall(), &request, record);

@@ -141,7 +141,7 @@ Task<HttpResponse> get_strong_value(Call call) {
   Checked<KeyRequest> request = read_key_request(call, KeyVerb::get);
   if (!request) co_return problem_response(request.error(), call.asked);
   strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
-  if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
+  if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   strong::OperationResult& result = outcome->results.front();
   const strong::Revision lease = result.value.lease;
   kv::Found found = by_majority(call, &kv::Found::answered);
@@ -165,7 +165,7 @@ Task<HttpResponse> put_strong_value(Call call) {
   if (prefers(request->fields.prefer, "return=representation"))
     echo = kv::FoundValue{put.value, put.content_type, {}, 0, 0, put.meta};
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
-  if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
+  if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   const kv::Written written = written_of(call, outcome->results.front());
   HttpResponse response = written_response(written, call.asked);
   if (echo && !call.unsent.refuses(echo->value)) {
@@ -179,7 +179,7 @@ Task<HttpResponse> delete_strong_value(Call call) {
   Checked<KeyRequest> request = read_key_request(call, KeyVerb::remove);
   if (!request) co_return problem_response(request.error(), call.asked);
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
-  if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
+  if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   co_return timed(written_response(written_of(call, outcome->results.front()), call.asked), call);
 }
 
@@ -196,7 +196,7 @@ Task<HttpResponse> add_to_number(Call call) {
   request->txn.then.front().by = *addend;
   request->txn.then.front().content_type = "text/plain";
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
-  if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
+  if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = written_response(written_of(call, outcome->results.front()), call.asked);
   response.status = 200;
   response.set("Content-Type", "text/plain");
@@ -217,7 +217,7 @@ Task<HttpResponse> run_txn(Call call) {
   txn->caller = strong_caller(call);
   const strong::Outcome<strong::TxnResult> outcome =
       co_await call.services.strong->execute(*std::move(target), *std::move(txn));
-  if (!outcome) co_return timed(failure_response(outcome.error(), call.asked), call);
+  if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = json_response(call.asked, txn_result_json(*outcome));
   response.body =
       call.unsent.count(std::move(response.body));  // never refused: it may have written

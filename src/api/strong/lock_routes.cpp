@@ -32,7 +32,7 @@ Task<HttpResponse> grant_lease(Call call) {
   if (!ttl) co_return problem_response(ttl.error(), call.asked);
   const strong::Outcome<strong::Lease> lease =
       co_await call.services.strong->grant_lease(*target, *ttl, strong_caller(call));
-  if (!lease) co_return failure_response(lease.error(), call.asked);
+  if (!lease) co_return failure_response(lease.error(), call);
   HttpResponse response = json_response(call.asked, lease_json(*lease, false), 201);
   const std::string path =
       "/v1/leases/" + call.name.bucket + "/" + strong::format_revision(lease->id);
@@ -45,7 +45,7 @@ Task<HttpResponse> renew_lease(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   const strong::Outcome<strong::Lease> lease = co_await call.services.strong->renew_lease(
       *target, revision_or_zero(call.name.key), strong_caller(call));
-  if (!lease) co_return failure_response(lease.error(), call.asked);
+  if (!lease) co_return failure_response(lease.error(), call);
   co_return json_response(call.asked, lease_json(*lease, false));
 }
 
@@ -54,7 +54,7 @@ Task<HttpResponse> get_lease(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   strong::Outcome<strong::Lease> lease =
       co_await call.services.strong->show_lease(*target, revision_or_zero(call.name.key));
-  if (!lease) co_return failure_response(lease.error(), call.asked);
+  if (!lease) co_return failure_response(lease.error(), call);
   std::erase_if(lease->locks, [&call](const std::string& name) {
     return !call.caller.may(Verb::lock, call.name.bucket, name);
   });
@@ -66,7 +66,7 @@ Task<HttpResponse> revoke_lease(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   const strong::Outcome<void> revoked = co_await call.services.strong->revoke_lease(
       *target, revision_or_zero(call.name.key), strong_caller(call));
-  if (!revoked) co_return failure_response(revoked.error(), call.asked);
+  if (!revoked) co_return failure_response(revoked.error(), call);
   co_return new_response(204, call.asked);
 }
 
@@ -84,7 +84,7 @@ Task<HttpResponse> acquire_lock(Call call) {
   const strong::Outcome<strong::LockGrant> grant =
       co_await call.services.strong->acquire_lock(*target, *std::move(acquire));
   if (const auto lost = access.problem()) co_return problem_response(*lost, call.asked);
-  if (!grant) co_return failure_response(grant.error(), call.asked);
+  if (!grant) co_return failure_response(grant.error(), call);
   co_return json_response(call.asked, lock_grant_json(*grant), grant->position == 0 ? 200 : 202);
 }
 
@@ -98,7 +98,7 @@ Task<HttpResponse> release_lock(Call call) {
   strong::Fence fence{call.name.key, revision_or_zero(*token)};
   const strong::Outcome<void> released =
       co_await call.services.strong->release_lock(*target, std::move(fence), strong_caller(call));
-  if (!released) co_return failure_response(released.error(), call.asked);
+  if (!released) co_return failure_response(released.error(), call);
   co_return new_response(204, call.asked);
 }
 
@@ -107,7 +107,7 @@ Task<HttpResponse> get_lock(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   const strong::Outcome<strong::HeldLock> lock =
       co_await call.services.strong->show_lock(*target, call.name.key);
-  if (!lock) co_return failure_response(lock.error(), call.asked);
+  if (!lock) co_return failure_response(lock.error(), call);
   co_return json_response(call.asked, held_lock_json(*lock));
 }
 
@@ -123,7 +123,7 @@ Task<HttpResponse> list_locks(Call call) {
   while (visible.more && visible.locks.empty()) {
     strong::Outcome<strong::HeldLocks> page =
         co_await call.services.strong->list_locks(*target, after, *limit);
-    if (!page) co_return failure_response(page.error(), call.asked);
+    if (!page) co_return failure_response(page.error(), call);
     visible = *std::move(page);
     if (!visible.locks.empty()) after = visible.locks.back().name;
     std::erase_if(visible.locks, [&call](const strong::HeldLock& lock) {

@@ -1,6 +1,7 @@
 #include "api/strong/strong_call.hpp"
 
 #include "api/data/kv_terms.hpp"
+#include "api/http/access_gate.hpp"
 #include "api/http/routes.hpp"
 
 #include <algorithm>
@@ -106,6 +107,17 @@ HttpResponse failure_response(const strong::Failure& failure, const Asked& asked
   HttpResponse response = problem_response(problem_of(failure), asked);
   if (failure.etag != 0) response.set("ETag", '"' + strong::format_revision(failure.etag) + '"');
   return response;
+}
+
+HttpResponse failure_response(const strong::Failure& failure, const Call& call) {
+  if (failure.code == strong::FailureCode::forbidden && call.caller.principal() != nullptr) {
+    AuditRecord record;
+    record.bucket = call.name.bucket;
+    record.detail = "the lease belongs to another user";
+    call.caller.gate()->record_refusal({call.caller, call.request.head, call.asked.request_id},
+                                       problem_of(failure), record);
+  }
+  return failure_response(failure, call.asked);
 }
 
 kv::FoundValue found_value(strong::Value value, WallTime now) {

@@ -20,6 +20,8 @@ const std::string* query_value(const Call& call, std::string_view name);
 Problem problem_of(const strong::Failure& failure);
 /// The problem's response; for a failed precondition, with the current ETag.
 HttpResponse failure_response(const strong::Failure& failure, const Asked& asked);
+/// The same for a call that may name a lease. If it is another user's, the denial is audited.
+HttpResponse failure_response(const strong::Failure& failure, const Call& call);
 
 /// A stored value as the responses of all buckets take it. `now` dates its expiry.
 kv::FoundValue found_value(strong::Value value, WallTime now);

@@ -117,6 +117,18 @@ TEST_CASE("a plain node turns encryption on by a restart, and rotates its key on
   CHECK(t.has_all_data());
 }
 
+TEST_CASE("a rewrite that is requested during another uses the newer key", "[encryption]") {
+  EncryptedNodes t(1, "a");
+  t.fill(25);
+  t.keys = "ba";
+  REQUIRE(t.first.ask("/v1/encryption/rewrite?node=n1", HttpMethod::post).status == 200);
+  const auto has_begun = [&] { return t.keys_in_use().contains(id_of_key("b")); };
+  REQUIRE(t.cluster.scheduler().run_until(has_begun, 10s));
+  t.keys = "cba";
+  REQUIRE(t.rewrites());
+  CHECK(t.keys_in_use() == std::set{id_of_key("c")});
+}
+
 TEST_CASE("a member with a wrong or missing key does not start, and repairs nothing",
           "[encryption]") {
   EncryptedNodes t(3, "a");

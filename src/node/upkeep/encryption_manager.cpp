@@ -100,6 +100,7 @@ Task<Status> EncryptionManager::reload_keys() {
 }
 
 void EncryptionManager::start_rewrite() {
+  rewrite_requested_ = true;
   status_.rewrite = storage_.encrypted ? api::RewriteState::running : api::RewriteState::failed;
   status_.rewrite_error =
       storage_.encrypted
@@ -112,7 +113,9 @@ void EncryptionManager::start_rewrite() {
 Task<void> EncryptionManager::run() {
   while (!closing_) {
     if (status_.rewrite == api::RewriteState::running) {
+      rewrite_requested_ = false;
       const Status rewritten = co_await rewrite_all();
+      if (rewrite_requested_) continue;  // the keys may have changed since it loaded them
       status_.rewrite = rewritten ? api::RewriteState::done : api::RewriteState::failed;
       status_.rewrite_error = rewritten ? std::string() : rewritten.error().message;
       if (rewritten)

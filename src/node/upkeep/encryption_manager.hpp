@@ -32,7 +32,7 @@ class EncryptionManager {
   /// Loads the master keys again. After an error the node keeps its keys.
   Task<Status> reload_keys();
   /// Reloads the keys and rewrites every file that is not under the active key, in the background.
-  /// Does nothing while a rewrite is running.
+  /// A rewrite that is running is followed by another.
   void start_rewrite();
 
  private:
@@ -52,6 +52,7 @@ class EncryptionManager {
   std::size_t files_scanned_ = 0;
   unsigned requests_ = 0;  // refreshes and reloads in progress
   std::unique_ptr<Timer> timer_;
+  bool rewrite_requested_ = false;  // since the running one began
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

@@ -220,6 +220,25 @@ class Upgrade(unittest.TestCase):
         self.assert_level(OLD_LEVEL)
         self.assert_nothing_is_lost()
 
+    def test_authentication_waits_for_the_level_beside_nodes_of_the_release(self):
+        n1 = self.nodes[0]
+        token_file = pathlib.Path(self.root, "admin.token")
+        self.assertEqual(servers.run(CURRENT, "token", "generate", token_file).returncode, 0)
+        n1.config.write_text(f'auth = "permissive"\nadmin_token_file = "{token_file}"\n' + n1.config.read_text())
+        self.restart(n1, CURRENT)
+        admin = n1.with_token(token_file.read_text().strip())
+        self.addCleanup(admin.disconnect)
+        self.assertEqual(admin.ask("GET", "/v1/auth/whoami").status, 401)
+        self.assertIn("users and tokens need feature level 2", n1.log.read_text())
+
+        self.restart(self.nodes[1], CURRENT)
+        refused = self.nodes[1].ask("PUT", "/v1/auth/users/u", '{"roles": []}')
+        self.assertIn("feature level", refused.json()["detail"])
+        self.restart(self.nodes[2], CURRENT)
+        servers.raise_feature_level(self.nodes, NEW_LEVEL)
+        servers.wait_until(lambda: admin.ask("GET", "/v1/auth/users").status == 200, "the token is enrolled")
+        self.assert_nothing_is_lost()
+
     def test_after_the_raise_the_release_exits_and_damages_nothing(self):
         n1, _, n3 = self.nodes
         self.roll(CURRENT)

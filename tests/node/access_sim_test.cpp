@@ -2,8 +2,9 @@
 #include "kv/model/context.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/scan/list_cursor.hpp"
-#include "security/token.hpp"
+#include "runtime/http_deferral.hpp"
 #include "sim/run.hpp"
+#include "tests/node/access_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -57,16 +58,11 @@ Task<Received> exchange(HttpHandler& handler, Clock& clock, Sent sent) {
   co_return received;
 }
 
-std::string admin_token() {
-  SeededRandom random(99);
-  return security::generate_token(random);
-}
-
 SimClusterOptions secure_options(unsigned nodes, Duration staleness) {
   SimClusterOptions options;
   options.nodes = nodes;
   options.configure = [staleness](NodeId, NodeConfig& config) {
-    config.access = {security::AuthMode::required, admin_token(), staleness};
+    config.access = {security::AuthMode::required, sim_admin_token(), staleness};
   };
   return options;
 }
@@ -93,7 +89,7 @@ struct SecureCluster {
     return result->value_or(Received());
   }
   Received as_admin(NodeId at, HttpMethod method, std::string target, std::string body = {}) {
-    return send(at, {method, std::move(target), admin_token(), std::move(body)});
+    return send(at, {method, std::move(target), sim_admin_token(), std::move(body)});
   }
   Received set_role(NodeId at, const std::string& name, const std::set<std::string>& prefixes) {
     json grants = json::array();
@@ -121,11 +117,6 @@ struct SecureCluster {
   SimCluster world;
 };
 
-bool is_pending(const Received& change, NodeId node) {
-  const json pending = change.document().at("pending");
-  return std::ranges::count(pending, json("n" + std::to_string(to_integer(node)))) > 0;
-}
-
 TEST_CASE("a node that is cut off is named, keeps its last grants and then catches up") {
   SecureCluster c;
   const std::string token = c.add_user("u", {"a"});
@@ -140,6 +131,49 @@ TEST_CASE("a node that is cut off is named, keeps its last grants and then catch
   CHECK(c.world.wait(10s, [&] { return c.world.state(n3)->epoch == c.world.state(n1)->epoch; }));
   CHECK(c.get(n3, token, "a").status == 401);
   CHECK(c.get(n3, newer, "a").served());
+}
+
+TEST_CASE("a node that is behind a token decides on a body only once it has caught up") {
+  SecureCluster c;
+  c.add_user("u", {"a"});
+  c.world.network().isolate(n3);
+  c.world.scheduler().run_for(5s);
+  const auto token = c.issue(n1, "u").document().at("token").get<std::string>();
+  const std::string authorization = "Bearer " + token;
+  HttpHead head;
+  head.method = HttpMethod::put;
+  head.target = "/v1/kv/b/a";
+  head.fields.emplace_back("Authorization", authorization);
+  head.content_length = 1;
+  CHECK(c.world.node(n3).http(0).admit(head).refusal.status == http_undecided);
+
+  SimTransport transport(c.world);
+  const std::string value(100'000, 'v');
+  const auto put = [&](const std::string& bearer) {
+    consistency::RestRequest request("PUT", "/v1/kv/b/a?w=1", value);
+    request.fields.emplace_back("Authorization", "Bearer " + bearer);
+    return sim::start(c.world.scheduler(), sim::outside, transport.send(2, std::move(request)));
+  };
+  const auto cut_off = put(token);
+  c.world.scheduler().run_for(3s);
+  CHECK(cut_off->value().body.find("auth_unavailable") != std::string::npos);
+
+  // Requests keep arriving, so that some are waiting at the moment when the node catches up.
+  c.world.network().heal();
+  std::vector<decltype(put(token))> early;
+  while (c.world.state(n3)->epoch < c.world.state(n1)->epoch) {
+    early.push_back(put(token));
+    c.world.scheduler().run_for(300ms);
+    REQUIRE(early.size() < 100);
+  }
+  c.world.scheduler().run_for(6s);
+  CHECK(early.back()->value().status / 100 == 2);
+  CHECK(c.get(n3, token, "a").body.find(value) != std::string::npos);
+  std::string foreign = token + "000";  // another id, and an epoch that is far ahead
+  foreign[5] = foreign[5] == '0' ? '1' : '0';
+  const auto unknown = put(foreign);
+  c.world.scheduler().run_for(3s);
+  CHECK(unknown->value().status == 401);
 }
 
 TEST_CASE("a node that joins without a vote gets tokens and revocations at once") {
@@ -212,112 +246,8 @@ TEST_CASE("a forged cursor or context reaches no key outside the grant") {
   REQUIRE(c.as_admin(n1, HttpMethod::put, "/v1/kv/b/" + victim + "?w=3", "kept").status == 201);
   c.world.scheduler().run_for(30s);
   for (const NodeId node : c.world.nodes())
-    CHECK(c.get(node, admin_token(), victim).body == "kept");
+    CHECK(c.get(node, sim_admin_token(), victim).body == "kept");
 }
-
-/// Changes grants and tokens at random, and compares each decision with what was acknowledged.
-class AccessWorkload {
- public:
-  AccessWorkload(SecureCluster& secure, std::uint64_t seed, Duration staleness)
-      : c_(secure), random_(seed), staleness_(staleness) {
-    for (const std::string user : {"u", "v"}) {
-      tokens_.push_back({c_.add_user(user, {}), user});
-      for (const NodeId node : c_.world.nodes()) possible_[user][node].emplace();
-    }
-  }
-
-  void step() {
-    const NodeId at = c_.world.nodes()[random_.below(c_.world.nodes().size())];
-    const std::size_t newest = std::min<std::size_t>(tokens_.size(), 4);
-    Token& token = tokens_[tokens_.size() - 1 - random_.below(newest)];
-    const std::string user = token.user;
-    const std::uint64_t choice = random_.below(12);
-    if (choice == 0) issue(at, user);
-    if (choice == 1) revoke(at, token);
-    if (choice == 2) change_role(at, user);
-    if (choice > 2) probe(at, token, prefix());
-    c_.world.scheduler().run_for(std::chrono::milliseconds(random_.below(150)));
-  }
-
-  /// Without faults every node decides, and all agree: also one that has just joined.
-  void verify() {
-    for (const Token& token : tokens_)
-      for (const std::string key : {"a", "b", "c"}) {
-        const Received first = c_.get(n1, token.text, key);
-        for (const NodeId node : c_.world.nodes()) {
-          const Received other = c_.get(node, token.text, key);
-          REQUIRE_FALSE(other.undecided());
-          REQUIRE(other.status == first.status);
-          if (token.revoked_at) REQUIRE(other.status == 401);
-        }
-      }
-  }
-
-  std::map<unsigned, unsigned> decisions;  // 200 for all that were served
-
- private:
-  using Prefixes = std::set<std::string>;
-  struct Token {
-    std::string text, user;
-    bool doubtful = false;  // a revocation was sent
-    std::optional<Instant> revoked_at{};
-    std::set<NodeId> revoked_on{};
-  };
-
-  std::string prefix() { return {static_cast<char>('a' + random_.below(3))}; }
-
-  void issue(NodeId at, const std::string& user) {
-    const Received issued = c_.issue(at, user);
-    if (issued.status != 201) return;
-    tokens_.push_back({issued.document().at("token").get<std::string>(), user});
-    for (const NodeId node : c_.world.nodes()) probe(node, tokens_.back(), prefix());
-  }
-
-  void revoke(NodeId at, Token& token) {
-    token.doubtful = true;
-    const Received revoked = c_.revoke(at, token.text);
-    if (revoked.status != 200) return;
-    token.revoked_at = c_.world.clock().now();
-    for (const NodeId node : c_.world.nodes())
-      if (!is_pending(revoked, node)) token.revoked_on.insert(node);
-  }
-
-  void change_role(NodeId at, const std::string& user) {
-    const Prefixes prefixes{prefix(), prefix()};
-    const Received changed = c_.set_role(at, user, prefixes);
-    // Without a response the change may still be committed, even after a later one.
-    if (changed.status != 200) in_doubt_[user].insert(prefixes);
-    for (auto& [node, versions] : possible_[user]) {
-      if (changed.status == 200 && !is_pending(changed, node)) versions = in_doubt_[user];
-      versions.insert(prefixes);
-    }
-  }
-
-  void probe(NodeId at, const Token& token, const std::string& key) {
-    const Instant began = c_.world.clock().now();
-    const Received got = c_.get(at, token.text, key);
-    if (got.undecided()) return;
-    CAPTURE(to_integer(at), token.text, key, got.status);
-    ++decisions[got.served() ? 200 : got.status];
-    const bool beyond_bound =
-        token.revoked_at && staleness_ != Duration() && began > *token.revoked_at + staleness_;
-    if (token.revoked_on.contains(at) || beyond_bound) REQUIRE(got.status == 401);
-    if (got.status == 401) {
-      REQUIRE(token.doubtful);
-      return;
-    }
-    REQUIRE(std::ranges::any_of(possible_[token.user][at], [&](const Prefixes& prefixes) {
-      return prefixes.contains(key) == got.served();
-    }));
-  }
-
-  SecureCluster& c_;
-  SeededRandom random_;
-  Duration staleness_;
-  std::vector<Token> tokens_;
-  std::map<std::string, std::map<NodeId, std::set<Prefixes>>> possible_;  // by user and node
-  std::map<std::string, std::set<Prefixes>> in_doubt_;
-};
 
 std::uint64_t setting(const char* name, std::uint64_t otherwise) {
   const char* const text = std::getenv(name);
@@ -331,18 +261,25 @@ TEST_CASE("grants and revocations hold while nodes crash and networks part", "[a
     CAPTURE(seed);
     const Duration staleness = seed % 2 == 0 ? Duration(2s) : Duration();
     SecureCluster c(seed, seed % 3 == 0 ? 5 : 3, staleness);
-    AccessWorkload workload(c, seed, staleness);
+    AccessWorkload workload(c.world, seed, staleness);
     sim::NemesisOptions trouble;
     trouble.max_down = 1 + seed % 3;
     sim::Nemesis nemesis(c.world.scheduler(), c.world.network(), c.world, c.world.nodes(), seed,
                          trouble);
-    for (int step = 0; step < 250; ++step) workload.step();
+    SeededRandom pauses(~seed);
+    for (int step = 0; step < 250; ++step) {
+      REQUIRE(sim::run(c.world.scheduler(), sim::outside, workload.step(), 10min));
+      c.world.scheduler().run_for(std::chrono::milliseconds(pauses.below(150)));
+    }
     nemesis.heal();
     c.world.scheduler().run_for(15s);
     c.world.add();
     c.await_all();
-    workload.verify();
-    for (const auto& [status, count] : workload.decisions) decisions[status] += count;
+    for (const std::string& wrong : workload.verify()) {
+      CAPTURE(wrong);
+      CHECK(wrong.empty());
+    }
+    for (const auto& [status, count] : workload.decisions()) decisions[status] += count;
   }
   for (const unsigned status : {200, 401, 403}) CHECK(decisions[status] > 0);
 }

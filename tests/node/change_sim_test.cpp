@@ -8,6 +8,7 @@
 #include "sim/run.hpp"
 #include "tests/node/backup_workload.hpp"
 #include "tests/node/operator.hpp"
+#include "tests/node/security_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
@@ -29,6 +30,7 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 struct Run {
   std::size_t operations = 0, acknowledged = 0;
   Deeds deeds;
+  SecurityCounts security;
   std::vector<std::string> wrong, troubles;
 };
 
@@ -37,6 +39,17 @@ std::string where_it_stands(const cluster::State& state) {
   for (const cluster::ArcMove& arc : state.change->arcs)
     text += " " + std::to_string(static_cast<int>(arc.phase));
   return text;
+}
+
+void add_history(SimCluster& cluster, const SimClusterOptions& options,
+                 std::vector<std::string>& lines) {
+  lines.push_back(std::to_string(options.nodes) + " founders, n " + std::to_string(options.n) +
+                  ", " + std::to_string(options.loops) + " loops");
+  if (cluster.serving().empty()) return;
+  const auto state = cluster.state(cluster.serving().front());
+  for (const cluster::AuditEntry& entry : state->audit)
+    lines.push_back(std::to_string(entry.origin.wall_us / 1000) + " epoch " +
+                    std::to_string(entry.epoch) + " " + entry.what);
 }
 
 Run simulate(std::uint64_t seed) {
@@ -49,6 +62,7 @@ Run simulate(std::uint64_t seed) {
   sim::NemesisOptions trouble;
   trouble.max_down = 1;
 
+  SecurityWorkload security(seed, options);
   SimCluster cluster(seed, options);
   Run run;
   if (!cluster.wait(30s, [&] { return cluster.ready(NodeId(1)); })) {
@@ -61,6 +75,7 @@ Run simulate(std::uint64_t seed) {
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   person.start(20s, nemesis);
+  security.start(cluster, 20s);
   BackupWorkload backups(cluster, shape.next(), seed % 2 == 0 ? 22s : 0s);
   workload.run(3, 22s);
   nemesis.heal();
@@ -77,6 +92,8 @@ Run simulate(std::uint64_t seed) {
         run.wrong.push_back(where_it_stands(*state));
   }
   cluster.scheduler().run_for(5s);
+  for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
+  run.security = security.counts();
   for (const NodeId at : cluster.serving())
     for (std::string& problem : problems(*cluster.state(at)))
       run.wrong.push_back(std::move(problem));
@@ -85,16 +102,7 @@ Run simulate(std::uint64_t seed) {
   run.acknowledged = workload.acknowledged();
   run.deeds = person.deeds();
   run.troubles = nemesis.log();
-  run.troubles.push_back(std::to_string(options.nodes) + " founders, n " +
-                         std::to_string(options.n) + ", " + std::to_string(options.loops) +
-                         " loops");
-  for (const NodeId at : cluster.serving()) {
-    const auto state = cluster.state(at);
-    for (const cluster::AuditEntry& entry : state->audit)
-      run.troubles.push_back(std::to_string(entry.origin.wall_us / 1000) + " epoch " +
-                             std::to_string(entry.epoch) + " " + entry.what);
-    break;
-  }
+  add_history(cluster, options, run.troubles);
   return run;
 }
 
@@ -110,6 +118,7 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
     all.operations += run.operations;
     all.acknowledged += run.acknowledged;
     all.deeds += run.deeds;
+    all.security += run.security;
     for (const std::string& wrong : run.wrong) {
       INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
       CHECK(run.wrong.empty());
@@ -133,6 +142,7 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
   CHECK(8 * deeds.replaced > count);
   CHECK(8 * deeds.rezoned > count);
   CHECK(8 * deeds.lost > count);
+  CHECK(8 * all.security.banned_joins > count);
 }
 
 }  // namespace

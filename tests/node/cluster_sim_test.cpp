@@ -4,6 +4,7 @@
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 1000 from
 // 1).
 #include "tests/node/backup_workload.hpp"
+#include "tests/node/security_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
@@ -27,6 +28,7 @@ struct Run {
   std::size_t acknowledged = 0;
   std::size_t backed_up = 0;
   std::uint64_t events = 0;
+  SecurityCounts security;
   std::vector<std::string> wrong;
   std::vector<std::string> troubles;
 };
@@ -42,7 +44,9 @@ Run simulate(std::uint64_t seed) {
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
 
+  SecurityWorkload security(seed, options);
   SimCluster cluster(seed, options);
+  security.start(cluster, 15s);
   Workload workload(cluster, shape.next());
   workload.add_timed_operations();
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
@@ -54,6 +58,8 @@ Run simulate(std::uint64_t seed) {
   Run run;
   run.wrong = backups.finish();
   run.backed_up = backups.checked();
+  for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
+  run.security = security.counts();
   if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   run.trace = cluster.scheduler().trace();
@@ -69,12 +75,14 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
   const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 1000);
   std::size_t operations = 0, acknowledged = 0, backed_up = 0, failed = 0;
+  SecurityCounts security;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
     const Run run = simulate(seed);
     operations += run.operations;
     acknowledged += run.acknowledged;
     backed_up += run.backed_up;
+    security += run.security;
     for (const std::string& wrong : run.wrong) {
       INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
       CHECK(run.wrong.empty());
@@ -86,6 +94,10 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   // The test would prove nothing if the cluster refused everything.
   CHECK(acknowledged * 2 > operations);
   if (count >= 40) CHECK(backed_up > count);
+  if (count < 20) return;
+  for (const std::size_t each :
+       {security.renewals, security.served, security.unauthenticated, security.forbidden})
+    CHECK(each > 0);
 }
 
 // If nothing were lost here, the test above and those of tests/scenarios would be blind.

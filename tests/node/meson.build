@@ -47,4 +47,7 @@ suites += {'node': [
     'consistency_scenarios_test.cpp',
     'consistency_sim_test.cpp',
     'sim_transport.cpp',
+    'access_workload.cpp',
+    'keyed_world.cpp',
+    'security_workload.cpp',
   ), [sim_cluster, campaign, json]]}

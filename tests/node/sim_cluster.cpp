@@ -189,7 +189,8 @@ void SimCluster::start(NodeId node) {
   NodeConfig config = config_of(node);
   if (options_.random_encryption)
     config.load_master_keys = random_master_keys(seed_, node, scheduler_);
-  Result<std::unique_ptr<Node>> opened = Node::open(world, std::move(config), failed);
+  World& wrapped = options_.wrap_world ? options_.wrap_world(node, world) : world;
+  Result<std::unique_ptr<Node>> opened = Node::open(wrapped, std::move(config), failed);
   if (!opened) throw std::runtime_error(to_string(opened.error()));
   host.node = std::move(*opened);
   host.node->start();

@@ -38,6 +38,8 @@ struct SimClusterOptions {
   /// For two seeds in three, each start of a node draws its active master key, or none, and may
   /// rotate it while the node runs. See tests/node/sim_encryption.hpp.
   bool random_encryption = false;
+  /// Returns the world in which a machine's node runs, at each start. It must outlive the node.
+  std::function<World&(NodeId machine, World& world)> wrap_world = {};
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.

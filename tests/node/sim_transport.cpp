@@ -1,6 +1,7 @@
 #include "tests/node/sim_transport.hpp"
 
 #include "base/check.hpp"
+#include "runtime/http_deferral.hpp"
 #include "sim/run.hpp"
 
 #include <memory>
@@ -28,12 +29,18 @@ Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent
   request.head.fields.assign(sent.fields.begin(), sent.fields.end());
   request.head.content_length = sent.body.size();
   request.head.has_content_length = !sent.body.empty();
-  request.body = SharedBytes(std::move(sent.body));
   request.received = clock.now();
-  HttpHandler::Admission admission = handler.admit(request.head);
-  request.head.route = admission.route;
-  HttpResponse response = std::move(admission.refusal);
-  if (response.status == 0) response = co_await handler.answer(request);
+  HttpResponse response;
+  do {
+    HttpHandler::Admission admission = handler.admit(request.head);
+    request.head.route = admission.route;
+    response = std::move(admission.refusal);
+    if (response.status == http_undecided) response = co_await handler.answer(request);
+  } while (response.status == http_undecided);
+  if (response.status == 0) {
+    request.body = SharedBytes(std::move(sent.body));
+    response = co_await handler.answer(request);
+  }
   RestResponse received;
   received.status = response.status;
   received.body = response.body.view();

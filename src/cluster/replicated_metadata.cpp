@@ -159,6 +159,10 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
         co_await parts.loop.peers().call(to, PeerLane::control, std::move(request), end);
     if (!reply) co_return on_the_way(reply.error());
     Result<Applied> outcome = decode_outcome(*reply);
+    // A leader of an older build can only say that it does not know the command.
+    if (!outcome && outcome.error().code == ErrorCode::unsupported && current != nullptr)
+      if (const Status level = check_level(command, current->feature_level); !level)
+        co_return level.error();
     // What the caller looks at next is this node's state.
     if (outcome) co_await reach(outcome->epoch, deadline);
     co_return outcome;

@@ -74,6 +74,13 @@ web_packages() {
   echo "chromium looks at the dashboard"
 }
 
+# Prints "package reason" lines: what the tests of packaging and deployment need.
+deploy_packages() {
+  echo "mmdebstrap creates a minimal Debian root"
+  echo "lintian checks the Debian package"
+  echo "iproute2 creates network namespaces"
+}
+
 # unpack_programs FOLDER PROGRAM...: puts programs on PATH whose packages, of the same names, start a
 # service when they are installed. The packages are only unpacked into FOLDER.
 unpack_programs() {
@@ -114,6 +121,18 @@ ensure_rclone() {
     return 1
   fi
   micromamba create --quiet --yes --prefix "$PWD/$1" --channel conda-forge 'rclone>=1.65' && hash -r
+}
+
+# conda_packages FOLDER PACKAGE...: installs packages from conda-forge into FOLDER, unless they are there.
+conda_packages() {
+  local folder=$1
+  shift
+  [ ! -e "$folder/complete" ] || return 0
+  if ! command -v micromamba >/dev/null; then
+    echo "Install micromamba, which is needed to get $* from conda-forge." >&2
+    return 1
+  fi
+  micromamba create --quiet --yes --prefix "$folder" --channel conda-forge "$@" && touch "$folder/complete"
 }
 
 # Of "package reason" lines on standard input, those that are not installed.

@@ -16,6 +16,7 @@ import check_docs  # noqa: E402
 import check_layers  # noqa: E402
 import check_mutants  # noqa: E402
 import check_references  # noqa: E402
+import check_runbook  # noqa: E402
 import check_sources  # noqa: E402
 import check_unity  # noqa: E402
 
@@ -43,6 +44,27 @@ class Lint(unittest.TestCase):
         self.assertEqual(status, 1, output)
         for sentence in sentences:
             self.assertIn(sentence, output)
+
+
+class Runbook(Lint):
+    ROW = "| `OuroFull` | critical | The disk is full | Enlarge it |\n"
+
+    def project(self, rows):
+        rules = "groups: [{rules: [{alert: OuroFull, labels: {severity: critical}}, {record: a}]}]"
+        return {check_runbook.RULES: rules, check_runbook.PAGE: f"## Runbook\n\n{rows}"}
+
+    def test_an_entry_for_each_alert_is_accepted(self):
+        self.accepts(check_runbook, self.project(self.ROW))
+
+    def test_an_alert_without_an_action_is_rejected(self):
+        self.rejects(check_runbook, self.project(""), "OuroFull has no entry")
+        self.rejects(check_runbook, self.project(self.ROW.replace("Enlarge it", "")), "OuroFull has no entry")
+
+    def test_an_entry_without_an_alert_is_rejected(self):
+        self.rejects(check_runbook, self.project(self.ROW + self.ROW.replace("Full", "Gone")), "no alert OuroGone")
+
+    def test_a_different_severity_is_rejected(self):
+        self.rejects(check_runbook, self.project(self.ROW.replace("critical", "info")), "OuroFull is critical")
 
 
 class Unity(Lint):

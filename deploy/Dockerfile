@@ -1,0 +1,23 @@
+# From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.2.0 .
+FROM debian:12-slim AS build
+WORKDIR /src
+COPY . .
+RUN scripts/package --output /packages
+
+FROM debian:12-slim
+# The user has a fixed id, which Kubernetes needs for runAsNonRoot and fsGroup. A new Docker volume
+# takes the owner of the directory that it is mounted on, so the mount points are created here.
+RUN --mount=from=build,source=/packages,target=/packages \
+    groupadd --gid 10001 ouro \
+    && useradd --uid 10001 --gid ouro --home-dir /var/lib/ouro --no-create-home --shell /usr/sbin/nologin ouro \
+    && apt-get update \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates /packages/ouro_*.deb \
+    && rm -rf /var/lib/apt/lists/* \
+    && install -d -o ouro -g ouro -m 700 /etc/ouro/security
+USER 10001:10001
+WORKDIR /var/lib/ouro
+ENV OURO_DATA_DIR=/var/lib/ouro
+EXPOSE 7070 7170
+# Without further options, the node listens on the container's loopback address only.
+ENTRYPOINT ["ouro"]
+CMD ["serve"]

@@ -1,0 +1,77 @@
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: ouro-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 200Gi}
+---
+# Takes an encrypted backup every night and keeps seven. It prunes only after a backup has succeeded.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: ouro-backup
+spec:
+  schedule: "17 2 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      # A job that cannot start must not hold up the next night's.
+      activeDeadlineSeconds: 72000
+      template:
+        metadata:
+          labels:
+            app.kubernetes.io/name: ouro-backup
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 10001
+            runAsGroup: 10001
+            fsGroup: 10001
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          initContainers:
+            - name: create
+              image: ouro
+              args:
+                - backup
+                - create
+                - /backups/ouro
+                - --node=https://ouro.$(POD_NAMESPACE).svc:7070
+                - --ca-file=/etc/ouro/backup/ca.crt
+                - --token-file=/etc/ouro/backup/backup.token
+                - --key-file=/etc/ouro/backup/backup.key
+              env:
+                - name: POD_NAMESPACE
+                  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+              resources:
+                requests: {cpu: 500m, memory: 512Mi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                - {name: credentials, mountPath: /etc/ouro/backup, readOnly: true}
+          containers:
+            - name: prune
+              image: ouro
+              args: [backup, prune, /backups/ouro, --keep=7]
+              resources:
+                requests: {cpu: 100m, memory: 256Mi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: ouro-backups}
+            - name: credentials
+              secret: {secretName: ouro-backup, defaultMode: 288}  # 0440

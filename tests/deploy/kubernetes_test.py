@@ -1,0 +1,266 @@
+#!/usr/bin/env python3
+"""Checks the manifests in deploy/kubernetes, and runs their pods without Kubernetes, each in a network namespace.
+
+kubectl runs only in namespaces without a network, with commands that need no server.
+"""
+import base64
+import functools
+import json
+import os
+import re
+import string
+import unittest
+
+import yaml
+
+import sandbox
+from image import Container
+from sandbox import Host, run
+
+# What the kubelet would set for Services of these names, were it not for enableServiceLinks.
+SERVICE_LINKS = {"OURO_PORT": "tcp://10.96.0.10:7070", "OURO_SERVICE_HOST": "10.96.0.10",
+                 "OURO_PEER_PORT": "tcp://10.96.0.11:7170", "OURO_HTTP_PORT": "tcp://10.96.0.12:7070"}
+KEY_USAGES = {"digital signature": "digitalSignature", "key encipherment": "keyEncipherment"}
+EXTENDED_KEY_USAGES = {"server auth": "serverAuth", "client auth": "clientAuth"}
+
+
+@functools.cache
+def manifests():
+    rendered = Host().run("kubectl", "kustomize", sandbox.CHECKOUT / "deploy/kubernetes").stdout
+    return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(rendered)}
+
+
+def dropped_fields(manifest):
+    """The fields that do not survive a round trip through Kubernetes's own types."""
+    def compare(given, kept, path):
+        if isinstance(given, dict):
+            for name, value in given.items():
+                yield from compare(value, kept[name], f"{path}.{name}") if name in kept else [f"{path}.{name}"]
+        elif isinstance(given, list):
+            for value, kept_value in zip(given, kept, strict=True):
+                yield from compare(value, kept_value, path)
+    converted = Host().run("kubectl-convert", "--local", "--validate=false", "-f", "-", "-o", "json",
+                           f"--output-version={manifest['apiVersion']}", input=json.dumps(manifest))
+    return list(compare(manifest, json.loads(converted.stdout), manifest["kind"]))
+
+
+def projected_volume(files, group, mode):
+    """A Secret or CSI volume: root's files behind the symbolic link ..data."""
+    volume = sandbox.new_directory("projected")
+    (volume / "..1").mkdir()
+    (volume / "..data").symlink_to("..1")
+    for name, content in files.items():
+        (volume / "..1" / name).write_bytes(content)
+        (volume / "..1" / name).chmod(mode)
+        os.chown(volume / "..1" / name, 0, group)
+        (volume / name).symlink_to(f"..data/{name}")
+    return volume
+
+
+def persistent_volume(group):
+    """A new file system after the kubelet has applied fsGroup."""
+    volume = sandbox.new_directory("claim")
+    (volume / "lost+found").mkdir(0o700)
+    os.chown(volume, 0, group)
+    volume.chmod(0o2775)
+    return volume
+
+
+def issue_certificate(attributes, pod, authority):
+    """The files that cert-manager's csi-driver provides, with a new RSA key."""
+    variables = {"POD_NAME": pod["metadata.name"], "POD_NAMESPACE": pod["metadata.namespace"]}
+    wanted = {name.removeprefix("csi.cert-manager.io/"): string.Template(value).substitute(variables)
+              for name, value in attributes.items()}
+    usages = wanted["key-usages"].split(",")
+    folder = sandbox.new_directory("certificate")
+    (folder / "ca.crt").write_bytes(authority["tls.crt"])
+    (folder / "ca.key").write_bytes(authority["tls.key"])
+    extensions = {"basicConstraints": ["critical", "CA:FALSE"],
+                  "subjectAltName": [f"DNS:{name}" for name in wanted["dns-names"].split(",")],
+                  "keyUsage": [KEY_USAGES[usage] for usage in usages if usage not in EXTENDED_KEY_USAGES],
+                  "extendedKeyUsage": [EXTENDED_KEY_USAGES[usage] for usage in usages if usage not in KEY_USAGES]}
+    run("openssl", "req", "-newkey", "rsa:2048", "-noenc", "-CA", "ca.crt", "-CAkey", "ca.key", "-keyout", "tls.key",
+        "-out", "tls.crt", "-subj", f"/CN={wanted['common-name']}",
+        *(word for name, values in extensions.items() for word in ("-addext", f"{name}={','.join(values)}")),
+        cwd=folder)
+    files = {name: (folder / name).read_bytes() for name in ("tls.crt", "tls.key", "ca.crt")}
+    return projected_volume(files, int(wanted["fs-group"]), 0o440)
+
+
+class Manifests(unittest.TestCase):
+    def test_kubernetes_knows_every_field(self):
+        built_in = [each for (kind, _), each in manifests().items() if kind != "Issuer"]
+        self.assertEqual([field for each in built_in for field in dropped_fields(each)], [])
+        service = manifests()["Service", "ouro"]
+        self.assertEqual(dropped_fields({**service, "spec": {**service["spec"], "port": 1}}), ["Service.spec.port"])
+
+    def test_founders_can_find_each_other_before_they_are_ready(self):
+        nodes = manifests()["StatefulSet", "ouro"]["spec"]
+        peers = manifests()["Service", nodes["serviceName"]]["spec"]
+        self.assertEqual((nodes["podManagementPolicy"], peers["clusterIP"], peers["publishNotReadyAddresses"]),
+                         ("Parallel", "None", True))
+
+    def test_selectors_match_the_nodes_and_not_the_backup_job(self):
+        labels = manifests()["StatefulSet", "ouro"]["spec"]["template"]["metadata"]["labels"]
+        job = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["metadata"]["labels"]
+        for selector in (manifests()["Service", "ouro"]["spec"]["selector"],
+                         manifests()["Service", "ouro-peer"]["spec"]["selector"],
+                         manifests()["PodDisruptionBudget", "ouro"]["spec"]["selector"]["matchLabels"],
+                         manifests()["NetworkPolicy", "ouro"]["spec"]["podSelector"]["matchLabels"]):
+            self.assertTrue(selector.items() <= labels.items() and not selector.items() <= job.items(), selector)
+
+    def test_the_image_tag_is_the_programs_version(self):
+        tag = run(sandbox.BINARY, "version").stdout.split()[1]
+        for name in ("deploy/Dockerfile", "deploy/compose.yaml", "docs/operating/containers.md"):
+            self.assertEqual(set(re.findall(r"\bouro:(\d[\d.]*)", (sandbox.CHECKOUT / name).read_text())), {tag}, name)
+        pod = manifests()["StatefulSet", "ouro"]["spec"]["template"]["spec"]
+        self.assertEqual(pod["containers"][0]["image"], f"ouro:{tag}")
+
+
+class Pods(unittest.TestCase):
+    def setUp(self):
+        self.switch, self.addresses = sandbox.Switch(), iter(range(1, 250))
+        self.secrets, self.claims, self.pods = {}, {}, {}
+        self.workstation = sandbox.new_directory("workstation")
+        self.nodes = manifests()["StatefulSet", "ouro"]
+        self.namespace = self.nodes["metadata"]["namespace"]
+        self.addCleanup(lambda: [process.stop() for _, process in self.pods.values()])
+
+    def administer(self, script, host):
+        """Runs commands of the manual. Secrets are rendered by kubectl and kept here."""
+        functions = """
+            ouro() { "$OURO_BINARY" "$@"; }
+            kubectl() { [ "$1" = apply ] || unshare --net kubectl "$@" --dry-run=client -o json > "$5.secret"; }
+        """
+        done = host.run("bash", "-ec", functions + script, cwd=self.workstation,
+                        env={**os.environ, "OURO_BINARY": str(sandbox.BINARY)})
+        for file in self.workstation.glob("*.secret"):
+            secret = json.loads(file.read_text())
+            self.secrets[secret["metadata"]["name"]] = {
+                name: base64.b64decode(value) for name, value in secret["data"].items()}
+        return done.stdout
+
+    def volume(self, volume, pod, group):
+        if "secret" in volume:
+            secret = volume["secret"]
+            return projected_volume(self.secrets[secret["secretName"]], group, secret.get("defaultMode", 0o644))
+        if "csi" in volume:
+            attributes = volume["csi"]["volumeAttributes"]
+            issuer = manifests()["Issuer", attributes["csi.cert-manager.io/issuer-name"]]
+            return issue_certificate(attributes, pod, self.secrets[issuer["spec"]["ca"]["secretName"]])
+        claim = volume["persistentVolumeClaim"]["claimName"]
+        if claim not in self.claims:
+            self.claims[claim] = persistent_volume(group)
+        return self.claims[claim]
+
+    def commands(self, name, spec, host, zone=""):
+        """The command lines of a pod's containers, in the order in which they start."""
+        pod = {"metadata.name": name, "metadata.namespace": self.namespace,
+               "metadata.labels['topology.kubernetes.io/zone']": zone}
+        context = spec["securityContext"]
+        volumes = {volume["name"]: self.volume(volume, pod, context["fsGroup"]) for volume in spec["volumes"]}
+        for container in spec.get("initContainers", []) + spec["containers"]:
+            variables = {each["name"]: pod[each["valueFrom"]["fieldRef"]["fieldPath"]]
+                         for each in container.get("env", [])}
+            mounts = [(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly", False))
+                      for mount in container["volumeMounts"]]
+            arguments = [re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], word) for word in container["args"]]
+            user = f"{context['runAsUser']}:{context['runAsGroup']}"
+            yield Container(host, mounts, {**SERVICE_LINKS, **variables}, user).command(arguments)
+
+    def start(self, ordinal):
+        """Creates a pod of the StatefulSet. As in Kubernetes, it gets a new address and a new key."""
+        name, host = f"ouro-{ordinal}", self.switch.connect(next(self.addresses))
+        spec = dict(self.nodes["spec"]["template"]["spec"])
+        spec["volumes"] = spec["volumes"] + [
+            {"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": name}}
+            for claim in self.nodes["spec"]["volumeClaimTemplates"]]
+        (command,) = self.commands(name, spec, host, zone=f"zone-{ordinal}")
+        self.pods[name] = host, sandbox.Process(command)
+        peers = f"{self.nodes['spec']['serviceName']}.{self.namespace}.svc"
+        self.switch.publish((record, host) for pod, (host, _) in self.pods.items()
+                            for record in (f"{pod}.{peers}", peers, f"ouro.{self.namespace}.svc"))
+
+    def stop(self, ordinal):
+        host, process = self.pods.pop(f"ouro-{ordinal}")
+        self.assertEqual(process.stop(), 0, process.output())
+        host.ip("link", "delete", "eth0")
+
+    def wait_for_probes(self):
+        """Probes as the kubelet does: at the pod's address, without credentials or verification."""
+        container = self.nodes["spec"]["template"]["spec"]["containers"][0]
+        ports = {port["name"]: port["containerPort"] for port in container["ports"]}
+        for host, process in self.pods.values():
+            for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
+                get = container[kind]["httpGet"]
+                url = f"{get['scheme']}://{host.address}:{ports[get['port']]}{get['path']}"
+                sandbox.wait_until(lambda: host.run("curl", "-fk", "-m3", url, check=False).returncode == 0,
+                                   process.output)
+
+    def ouro(self, arguments):
+        """Runs a command as the admin, as if through a port forward."""
+        return self.administer(f"{self.credentials}\nouro {arguments}", self.pods["ouro-0"][0])
+
+    def members(self):
+        status = json.loads(self.ouro("cluster status --json"))
+        return sorted((member["name"], member["zone"], member["status"]) for member in status["members"])
+
+    def rebalance(self):
+        self.ouro(f"cluster commit --yes --plan {json.loads(self.ouro('cluster plan --json'))['hash']}")
+        self.ouro("cluster status -f")
+
+    def back_up(self):
+        spec = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        for command in self.commands("ouro-backup", spec, self.switch.connect(next(self.addresses))):
+            run(*command)
+
+    def test_a_cluster_is_founded_backed_up_restarted_and_repaired(self):
+        before, after = sandbox.code_blocks("containers.md", "Kubernetes")
+        self.credentials = after.splitlines()[0]
+        ordinals = range(self.nodes["spec"]["replicas"])
+        self.administer(before, Host())
+        for ordinal in ordinals:
+            self.start(ordinal)
+        self.wait_for_probes()
+        members = self.members()
+        self.assertEqual([member[:2] for member in members], [(f"ouro-{n}", f"zone-{n}") for n in range(3)])
+        with self.assertRaisesRegex(AssertionError, "exited with 7"):
+            self.administer(f"{self.credentials}\nunset OURO_TOKEN_FILE; ouro get cities faro", self.pods["ouro-0"][0])
+        self.administer(after, self.pods["ouro-0"][0])
+        self.ouro("put cities faro PT")
+
+        self.back_up()
+        self.ouro(f"backup restore {self.claims['ouro-backups']}/ouro --key-file ouro-security/backup.key"
+                  " --bucket cities --as restored")
+        self.assertEqual(self.ouro("get restored faro").strip(), "PT")
+
+        for batch in ([2], [1], [0], ordinals):  # a rolling update, then the loss of all pods at once
+            for ordinal in batch:
+                self.stop(ordinal)
+            for ordinal in batch:
+                self.start(ordinal)
+            self.wait_for_probes()
+            self.ouro("hints sync ouro-0")
+            self.assertEqual(self.ouro("get cities faro --r 3").strip(), "PT")
+
+        self.replace_volume(2)
+        self.assertEqual(self.members(), members)
+        self.assertEqual(self.ouro("get cities faro --r 3").strip(), "PT")
+
+    def replace_volume(self, ordinal):
+        name = f"ouro-{ordinal}"
+        self.stop(ordinal)
+        del self.claims[name]
+        self.start(ordinal)
+        self.assertEqual(self.pods[name][1].process.wait(120), 1)
+        sandbox.wait_until(lambda: "marked" in self.ouro(f"cluster lost {name} --yes && echo marked || true"),
+                           lambda: f"{name} is declared lost")
+        self.ouro(f"cluster leave {name}")
+        self.rebalance()
+        self.start(ordinal)
+        self.wait_for_probes()
+        self.rebalance()
+
+
+if __name__ == "__main__":
+    sandbox.main()

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""Clones the checkout's last commit into a minimal Debian 12, and installs it from source as an ordinary user.
+
+Without a compiler cache this compiles everything. To reuse the cache of scripts/test, read-only, the clone has the
+checkout's path and its build has the same options.
+"""
+import os
+import pathlib
+import shlex
+import tarfile
+import unittest
+
+import sandbox
+from sandbox import CHECKOUT, Host, Root, run
+
+HOME = "/home/builder"
+PREFIX = f"{HOME}/.local"
+
+
+class Source(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        root = Root(sandbox.debian())
+        root.mount(CHECKOUT / "scripts", "/mnt", read_only=True)
+        root.install("git", "curl")
+        root.shell('. /mnt/packages.sh; build_packages "$(system_name)" | ensure_packages')
+        cls.root = root = Root(root.freeze(), Host())
+        repository = root.file("/srv/ouro.git")
+        run("git", "init", "--quiet", "--bare", "--initial-branch=main", repository)
+        run("git", "-c", "safe.directory=*", "-C", CHECKOUT, "push", "--quiet", repository, "HEAD:refs/heads/main")
+        clone = shlex.quote(str(CHECKOUT))
+        root.shell(f"useradd --create-home builder; chmod a+x /root; install -d -o builder {clone};"
+                   " chown -R builder /srv/ouro.git")
+        cls.environment = {"HOME": HOME, **{name: value for name, value in os.environ.items()
+                                            if name.startswith(("LANG", "LC_"))}}
+        cache = pathlib.Path(run("ccache", "--get-config", "cache_dir").stdout.strip())
+        if cache.is_dir():
+            root.mount(cache, "/var/cache/ccache", read_only=True)
+            cls.environment.update(CCACHE_DIR="/var/cache/ccache", CCACHE_READONLY=1, CCACHE_NOSTATS=1,
+                                   CCACHE_TEMPDIR="/tmp/ccache")
+        cls.as_builder('git clone file:///srv/ouro.git .; . scripts/packages.sh;'
+                       ' meson setup build "${from_nothing[@]}" -Dwerror=true')
+        cls.as_builder(f"scripts/install --prefix ~/.local --jobs {os.environ.get('OURO_JOBS', 1)}; chmod a+x ~")
+
+    @classmethod
+    def as_builder(cls, script):
+        return cls.root.shell(script, user="builder:builder", directory=CHECKOUT, environment=cls.environment,
+                              timeout=4 * 3600)
+
+    def test_an_ordinary_user_can_follow_the_readme(self):
+        sandbox.walk_through_readme(self.root, f"{PREFIX}/bin/ouro")
+
+    def test_it_installs_the_programs_pages_and_units_of_the_tarball(self):
+        with tarfile.open(next(sandbox.build_packages().glob("*.tar.gz"))) as tarball:
+            names = {member.name.split("/", 1)[1].removesuffix(".gz") for member in tarball if member.isfile()}
+        names = {name for name in names if not name.startswith(("share/doc/", "share/ouro/"))}
+        self.assertGreater(len(names), 40)
+        self.assertEqual([name for name in names if not self.root.file(f"{PREFIX}/{name}").exists()], [])
+        self.assertIn(f"\nExecStart={PREFIX}/bin/ouro serve --config {PREFIX}/etc/ouro/ouro.toml\n",
+                      self.root.file(f"{PREFIX}/lib/systemd/system/ouro.service").read_text())
+
+    def test_installing_again_keeps_the_configuration(self):
+        self.as_builder("ouro=~/.local/bin/ouro config=~/.local/etc/ouro/ouro.toml; $ouro config check $config;"
+                        " echo 'loops = 1' >> $config; meson install -C build --no-rebuild --only-changed;"
+                        " grep -x 'loops = 1' $config")
+
+
+if __name__ == "__main__":
+    sandbox.main()

@@ -51,7 +51,7 @@ x-shared:
 
 paths:
   /v1/kv/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: get_value
       tags: [values]
@@ -484,6 +484,7 @@ paths:
       summary: Drop or truncate a bucket
       description: >-
         Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
+        Needs the verbs bucket_admin and delete on the whole bucket.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
       responses:
@@ -503,11 +504,31 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [cluster, time_us, nodes]
+                required: [cluster, time_us, era, nodes]
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
                   time_us: { type: integer, description: Microseconds since 1970. }
+                  era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: The number of nodes that own data. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/era:
+    post:
+      operationId: post_backup_era
+      tags: [backup]
+      summary: Raise the era of future strong buckets
+      description: The ETags and fencing tokens of a strong bucket that is created afterwards exceed all those of eras up to this one.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [above]
+              properties:
+                above: { type: integer, minimum: 0, maximum: 1048574 }
+      responses:
+        "204": { description: The cluster's era is at least this one. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/buckets:
@@ -538,7 +559,7 @@ paths:
       tags: [backup]
       summary: Get the properties and the generation of a bucket
       parameters:
-        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints." }
+        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints and held locks." }
       responses:
         "200":
           description: The bucket.
@@ -553,6 +574,7 @@ paths:
                   generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   empty: { type: boolean }
+                  bytes: { type: integer, description: "Strong buckets: an estimate of the size." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     put:
@@ -585,7 +607,8 @@ paths:
       summary: Read a page of a token range
       description: >-
         Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
-        if an arc has no read quorum.
+        if an arc has no read quorum. A strong bucket is read whole, in key order, from one cut and without its leased keys; the read
+        fails with 410 if the cut is lost.
       parameters:
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
@@ -628,7 +651,7 @@ paths:
         "200": { description: The ring., content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/locate/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: get_place
       tags: [ring]
@@ -729,7 +752,7 @@ paths:
   /v1/anti-entropy/run:
     post: { operationId: run_anti_entropy, tags: [repair], summary: "Run anti-entropy now, for one arc or all", requestBody: *arc, responses: *open }
   /v1/debug/key/{bucket}/{key}:
-    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }]
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
     get:
       operationId: debug_key
       tags: [repair]
@@ -1049,7 +1072,8 @@ components:
     certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, example: users, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
-    key: { name: key, in: path, required: true, schema: { type: string, minLength: 1 }, example: ann, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. Clients that resolve dot segments, such as browsers, leave it empty and append ?key=KEY instead." }
+    key: { name: key, in: path, required: true, schema: { type: string }, example: ann, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. It is empty if, and only if, the query has the parameter key." }
+    query_key: { name: key, in: query, schema: { type: string, minLength: 1 }, description: "The key, for clients that resolve . and .. in a path, such as browsers. The path must then end with the slash after the bucket." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
     r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
     w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }

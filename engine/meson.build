@@ -75,5 +75,5 @@ engine_sources += files(
 
 engine = declare_dependency(
   link_with: static_library('engine', engine_sources, dependencies: [base, lz4],
-    build_by_default: not meson.is_subproject()),
+    build_by_default: not meson.is_subproject(), kwargs: private_archive),
   dependencies: [base, lz4])

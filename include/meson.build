@@ -1,6 +1,4 @@
 # The two libraries for other programs: installed with pkg-config files, or used as a subproject.
-# An installed archive also holds the objects of the layers below it. Both have the same objects of
-# base, so a program can link both.
 installs = not meson.is_subproject()
 public = include_directories('.')
 
@@ -47,8 +45,10 @@ foreach folder, headers : {
 endforeach
 
 # The libraries are static, so what they link is public.
-foreach name, about : {'client': ['The client of the Ouro key-value store', ['libcurl']],
-    'engine': ['The storage engine of the Ouro key-value store', ['liblz4']]}
-  import('pkgconfig').generate(name: 'ouro-' + name, description: about[0], subdirs: ['.', 'ouro'],
-    libraries: ['-L${libdir}', '-louro-' + name, '-pthread'], requires: about[1] + ['libcrypto', 'libxxhash'])
-endforeach
+pkgconfig = import('pkgconfig')
+pkgconfig.generate(name: 'ouro-client', description: 'The client of the Ouro key-value store', subdirs: ['.', 'ouro'],
+  libraries: ['-L${libdir}', '-L${libdir}/ouro', '-louro-client', '-lbase', '-pthread'],
+  requires: ['libcurl', 'libcrypto', 'libxxhash'])
+pkgconfig.generate(name: 'ouro-engine', description: 'The storage engine of the Ouro key-value store', subdirs: ['.', 'ouro'],
+  libraries: ['-L${libdir}', '-L${libdir}/ouro', '-louro-engine', '-lengine', '-lbase', '-pthread'],
+  requires: ['liblz4', 'libcrypto', 'libxxhash'])

@@ -12,6 +12,7 @@
 #include "cli/process_budget.hpp"
 #include "cli/reload.hpp"
 #include "cli/report.hpp"
+#include "cli/service_manager.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
 #include "cli/tls/security_directory.hpp"
@@ -45,6 +46,8 @@ namespace {
 constexpr Duration notice_max = std::chrono::seconds(15);
 /// Beyond drain_seconds, for closing peers and background work.
 constexpr Duration closing_max = std::chrono::seconds(30);
+/// For handing over leadership and exiting, which have no limit of their own above.
+constexpr Duration stop_margin = std::chrono::seconds(10);
 constexpr Duration look_again = std::chrono::milliseconds(5);
 constexpr Duration between_news = std::chrono::milliseconds(100);
 
@@ -72,6 +75,10 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  if (config.background_priority == "latency")
+    made.background_priority = kv::BackgroundPriority::latency;
+  if (config.background_priority == "recovery")
+    made.background_priority = kv::BackgroundPriority::recovery;
   made.access = access_settings(config);
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
@@ -82,7 +89,7 @@ node::NodeConfig node_config(const Config& config) {
 /// is complete at every moment, so nothing is lost by it. On any thread.
 [[noreturn]] void leave(const Status& status) {
   if (!status) {
-    spdlog::error("msg=\"node ends\" why=\"{}\"", to_string(status.error()));
+    spdlog::error("msg=\"node shutting down\" why=\"{}\"", to_string(status.error()));
     print_fatal(status.error().message);
   }
   flush_log();  // other threads may still log
@@ -95,8 +102,8 @@ void tell_overruled(const cluster::Node& wish, const std::string& name, const cl
   const auto tell = [](std::string_view setting, const auto& configured, const auto& is,
                        std::string_view how) {
     spdlog::warn(
-        "msg=\"the cluster has it otherwise than the configuration\" setting={} configured=\"{}\" "
-        "is=\"{}\" how_to_change=\"{}\"",
+        "msg=\"setting ignored: the cluster metadata has a different value\" setting={} "
+        "configured=\"{}\" is=\"{}\" how_to_change=\"{}\"",
         setting, configured, is, how);
   };
   const cluster::Node usual;
@@ -116,7 +123,7 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, const TlsService& tls)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager)
       : command_(command),
         config_(std::move(config)),
         world_(world),
@@ -124,6 +131,7 @@ class Run {
         spans_(spans),
         budget_(budget),
         tls_(tls),
+        manager_(manager),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -136,7 +144,7 @@ class Run {
   /// What is under way is still answered.
   void leave_cluster(const std::string& why) {
     if (ending_) return;
-    spdlog::info("msg=\"node ends\" why=\"{}\"", why);
+    spdlog::info("msg=\"node shutting down\" why=\"{}\"", why);
     print_now(why);
     ending_ = true;
     nursery_.spawn(drain());
@@ -150,12 +158,14 @@ class Run {
       outcome = take_over(config_, *read);
       config_.admin_token = read->admin_token;
       co_await apply();
-      spdlog::info("msg=\"configuration read again\" {}", reload_text(outcome));
+      spdlog::info("msg=\"configuration reloaded\" {}", reload_text(outcome));
       const Status keys = co_await node_.reload_keys();
       if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
-      spdlog::warn("msg=\"the configuration stays as it is\" why=\"{}\"", outcome.error);
+      spdlog::warn(
+          "msg=\"configuration reload failed; the previous settings remain in effect\" why=\"{}\"",
+          outcome.error);
     }
     co_return reload_json(outcome);
   }
@@ -183,7 +193,7 @@ class Run {
 
   /// Asked to: in order, and the second time at once.
   void end(int signal) {
-    spdlog::info("msg=\"node ends\" signal={}", signal);
+    spdlog::info("msg=\"node shutting down\" signal={}", signal);
     if (std::exchange(asked_, true)) return world_.stop();
     if (std::exchange(ending_, true)) return;
     nursery_.spawn(drain());
@@ -251,6 +261,8 @@ class Run {
   Task<void> drain() {
     Clock& clock = world_.loop(0).clock();
     while (opening_ && !up_) co_await sleep_until(clock, clock.now() + look_again);
+    manager_.stopping(notice_max + std::chrono::seconds(config_.drain_seconds) + closing_max +
+                      stop_margin);
     // Still serving, so that whoever deals out clients can look elsewhere first.
     co_await node_.retire();
     co_await on_servers(&net::HttpServer::say_farewell);
@@ -301,9 +313,10 @@ class Run {
     std::string places;
     for (const PeerPlace& place : config_.join)
       places += fmt::format("{}{}:{}", places.empty() ? "" : ", ", place.host, place.port);
-    spdlog::info("msg=\"node asks to be let in, unless it was before\" asks=\"{}\" data=\"{}\"",
-                 places, config_.data_dir);
-    print_now("asks " + places + " to be let in");
+    spdlog::info(
+        "msg=\"requesting to join the cluster, unless already a member\" asks=\"{}\" data=\"{}\"",
+        places, config_.data_dir);
+    print_now("contacting " + places + " to join the cluster");
   }
 
   void announce() {
@@ -314,17 +327,20 @@ class Run {
     const std::string name = member != nullptr ? member->name : self.name;
     spans_.name_node(name);
     spdlog::info(
-        "msg=\"node starts\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
+        "msg=\"node started\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
         "data=\"{}\"",
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
-    print_now(fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
-                          tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
-                          self.peer_port, config_.data_dir));
+    const std::string serving =
+        fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
+                    tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
+                    self.peer_port, config_.data_dir);
+    print_now(serving);
+    manager_.serving(serving);
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
-    spdlog::info("msg=\"node is staged: it owns nothing until a plan is committed\" node={}", name);
+    spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}", name);
     print_now(name + " has joined and owns no data yet; run ouro cluster plan");
   }
 
@@ -335,6 +351,7 @@ class Run {
   SpanExport& spans_;
   ProcessBudget& budget_;
   const TlsService& tls_;
+  ServiceManager& manager_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -344,7 +361,7 @@ class Run {
   Nursery nursery_;
 };
 
-Status serve(const ServeCommand& command, const Config& config) {
+Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
@@ -387,16 +404,17 @@ Status serve(const ServeCommand& command, const Config& config) {
   (*node)->start();
   bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans, budget, **tls);
+    Run run(command, config, world, **node, spans, budget, **tls, manager);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
+    manager.storage_opened();
     run.begin();
     world.run();
     if (!run.drained()) leave({});
     abandoned = run.abandons_requests();
   }
   node->reset();
-  spdlog::info("msg=\"node ended\"");
+  spdlog::info("msg=\"node stopped\"");
   if (abandoned) leave({});  // destroying their coroutines would touch the node
   return {};
 }
@@ -419,13 +437,15 @@ Result<Config> read_config(const ServeCommand& command) {
 
 int run_serve(const ServeCommand& command) {
   keep_files_private();
+  ServiceManager manager;
   const Result<Config> config = read_config(command);
   if (!config) {
     say_error(config.error().message, "");
     return failed;
   }
   start_log(config->log_level, config->log_format);
-  const Status served = serve(command, *config);
+  manager.opening_storage();
+  const Status served = serve(command, *config, manager);
   if (!served) print_fatal(served.error().message);
   flush_log();
   return served ? done : failed;

@@ -132,14 +132,13 @@ constexpr std::array table{
          .kind = Kind::number,
          .least = 1,
          .most = 64,
-         .help =
-             "Found a cluster once exactly this many empty nodes, this one included, respond at "
-             "the join addresses; not set: only join.",
+         .help = "Bootstrap a cluster once exactly this many empty nodes, this one included, "
+                 "respond at the join addresses. If not set, the node only joins.",
          .alone = true}),
     plain<&Config::require_all_founders>(
         {.name = "require_all_founders",
          .kind = Kind::truth,
-         .help = "With [[node]] tables, found the cluster only when all of them respond, not a "
+         .help = "With [[node]] tables, bootstrap the cluster only when all of them respond, not a "
                  "majority."}),
     Setting{
         .name = "http_names",
@@ -158,7 +157,7 @@ constexpr std::array table{
     plain<&Config::admin_token_file>(
         {.name = "admin_token_file",
          .value = "FILE",
-         .help = "File with a token that the node enrolls, once, for the user admin.",
+         .help = "File with a token, or its digest, that the node enrolls once for the user admin.",
          .live = true}),
     plain<&Config::auth_max_staleness_seconds>(
         {.name = "auth_max_staleness_seconds",
@@ -214,12 +213,12 @@ constexpr std::array table{
         {.name = "advertise",
          .value = "HOST",
          .help = "Host at which other nodes reach this node. If empty, the listen address."}),
-    plain<&Config::loops>(
-        {.name = "loops",
-         .kind = Kind::number,
-         .least = 1,
-         .most = 256,
-         .help = "Event loops; not set: one per CPU that affinity and cgroup allow."}),
+    plain<&Config::loops>({.name = "loops",
+                           .kind = Kind::number,
+                           .least = 1,
+                           .most = 256,
+                           .help = "Number of event loops. If not set, one per CPU that the "
+                                   "affinity mask and the cgroup allow."}),
     plain<&Config::memory_mib>(
         {.name = "memory_mib",
          .kind = Kind::number,
@@ -255,6 +254,12 @@ constexpr std::array table{
          .least = 0,
          .most = 1 << 12,
          .help = "Rate limit in MiB/s for incoming arc transfers, per event loop; 0 for no limit.",
+         .live = true}),
+    plain<&Config::background_priority>(
+        {.name = "background_priority",
+         .words = "latency balanced recovery",
+         .help = "Whether hint delivery, repair and transfers favor client latency or recovery "
+                 "speed.",
          .live = true}),
     plain<&Config::drain_seconds>(
         {.name = "drain_seconds",
@@ -327,7 +332,7 @@ std::string problem_with(const Setting& setting, const std::string& text) {
     case Kind::places:
       for (std::size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size()) + 1)
         if (const auto place = parse_peer_place(text.substr(at, text.find(',', at) - at)); !place)
-          return "names " + place.error().message;
+          return "entry " + place.error().message;
       return {};
     case Kind::collector:
       if (const auto collector = parse_collector(text); !collector)
@@ -338,6 +343,13 @@ std::string problem_with(const Setting& setting, const std::string& text) {
   }
   if (setting.words.empty() || has_word(setting.words, text)) return {};
   return "must be " + listed(setting.words);
+}
+
+/// Kubernetes gives every pod a variable NAME_PORT=tcp://10.0.0.11:7170 for each Service in its
+/// namespace, so a Service named ouro-peer sets OURO_PEER_PORT.
+bool is_service_link(const Setting& setting, std::string_view text) {
+  return setting.name.ends_with("_port") &&
+         (text.starts_with("tcp://") || text.starts_with("udp://") || text.starts_with("sctp://"));
 }
 
 }  // namespace
@@ -370,7 +382,7 @@ Status apply_environment(Config& config,
   for (const Setting& setting : settings()) {
     if (setting.alone && config.founds()) continue;  // its [[node]] table says it
     const std::string text = value_of(environment_name(setting));
-    if (text.empty()) continue;
+    if (text.empty() || is_service_link(setting, text)) continue;
     const Status applied = apply(config, setting, text, Origin::environment);
     if (!applied)
       return Error{applied.error().code,

@@ -47,7 +47,8 @@ class Examples(ClusterTest):
             examples = {place: {each["name"]: each["example"] for each in map(self.resolved, parameters)
                                 if each["in"] == place and "example" in each} for place in ("path", "query")}
             target = path.format(**examples["path"]) + "?" + urllib.parse.urlencode(examples["query"])
-            body = next((each["example"] for each in operation.get("requestBody", {}).get("content", {}).values()), None)
+            formats = operation.get("requestBody", {}).get("content", {}).values()
+            body = next((each["example"] for each in formats), None)
             answer = self.node.ask(method.upper(), target, json.dumps(body) if isinstance(body, dict) else body)
             with self.subTest(operation["operationId"]):
                 if answer.status >= 400 and method != "head":

@@ -4,6 +4,7 @@ sim_cluster = declare_dependency(
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
     'sim_encryption.cpp',
+    'backup_workload.cpp',
     dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
   dependencies: [node, sim])
 
@@ -46,4 +47,7 @@ suites += {'node': [
     'consistency_scenarios_test.cpp',
     'consistency_sim_test.cpp',
     'sim_transport.cpp',
+    'access_workload.cpp',
+    'keyed_world.cpp',
+    'security_workload.cpp',
   ), [sim_cluster, campaign, json]]}

@@ -25,15 +25,19 @@ std::string quoted_etag(std::string_view etag) {
 }
 
 std::string replicas(unsigned answered, unsigned of) {
-  return std::to_string(answered) + "/" + std::to_string(of);
+  std::string text = std::to_string(answered);
+  text += '/';
+  text += std::to_string(of);
+  return text;
 }
 
 template <class Answer>
 void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned answered) {
-  if (!answer.context.empty()) response.set("Ouro-Context", answer.context);
-  response.set("Ouro-Replicas", replicas(answered, answer.replicas));
-  response.set("Ouro-Primaries", std::to_string(answer.primaries));
-  response.set("Ouro-Epoch", std::to_string(answer.epoch));
+  auto& fields = response.fields;
+  if (!answer.context.empty()) fields.emplace_back("Ouro-Context", answer.context);
+  fields.emplace_back("Ouro-Replicas", replicas(answered, answer.replicas));
+  fields.emplace_back("Ouro-Primaries", std::to_string(answer.primaries));
+  fields.emplace_back("Ouro-Epoch", std::to_string(answer.epoch));
 }
 
 Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
@@ -80,16 +84,17 @@ void serve(HttpResponse& response, kv::FoundValue& value, const KvFields& fields
 HttpResponse unsatisfiable(std::size_t size, const Asked& asked) {
   const Problem problem(
       416, "range_not_satisfiable",
-      "the value has " + std::to_string(size) + " bytes: the range begins after them");
+      "the value has " + std::to_string(size) + " bytes: the range starts past its end");
   HttpResponse response = problem_response(problem, asked);
   response.set("Content-Range", "bytes */" + std::to_string(size));
   return response;
 }
 
 HttpResponse precondition_failed(const Asked& asked) {
-  return problem_response(Problem(412, "precondition_failed",
-                                  "the value is not the one that the request wants: read it anew"),
-                          asked);
+  return problem_response(
+      Problem(412, "precondition_failed",
+              "precondition failed: the current value does not match; read the key again"),
+      asked);
 }
 
 /// Last-Modified must not be later than Date (RFC 9110, 8.8.2.1).
@@ -99,7 +104,7 @@ std::string last_modified(const kv::FoundValue& value, const kv::Found& found) {
 
 /// Dates the response by the same clock as its values, rather than by the machine's.
 void set_date(HttpResponse& response, const kv::Found& found) {
-  if (found.as_of != 0) response.set("Date", http_date(found.as_of));
+  if (found.as_of != 0) response.fields.emplace_back("Date", http_date(found.as_of));
 }
 
 HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {
@@ -111,8 +116,8 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
     return unsatisfiable(value.value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
-  response.set("ETag", quoted_etag(value.etag));
-  response.set("Last-Modified", last_modified(value, found));
+  response.fields.emplace_back("ETag", quoted_etag(value.etag));
+  response.fields.emplace_back("Last-Modified", last_modified(value, found));
   set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
@@ -178,7 +183,7 @@ HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Aske
         409, "siblings",
         "the key has " + std::to_string(found.values.size()) +
             " concurrent values: read them with Accept: application/json or multipart/mixed, then "
-            "PUT the merged value with the Ouro-Context of this answer");
+            "PUT the merged value with the Ouro-Context of this response");
     response = problem_response(problem, asked);
   }
   vary_by_accept(response);

@@ -5,9 +5,9 @@
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "cli/tls/security_directory.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/secret_file.hpp"
-#include "net/os/system_random.hpp"
 #include "runtime/url.hpp"
 #include "security/token.hpp"
 
@@ -199,11 +199,11 @@ int run_token_revoke(const AccessArguments& arguments) {
 }
 
 int run_token_generate(const AccessArguments& arguments) {
-  net::SystemRandom random;
   Status status = check_new_token_file(arguments.file);
-  if (status) status = write_token_file(arguments.file, security::generate_token(random));
+  if (status) status = write_admin_token(arguments.file);
   if (!status) return token_file_failure(status, "");
-  say("wrote " + arguments.file + "; it becomes valid when a node reads it as admin_token_file");
+  say("wrote " + arguments.file + "; it becomes valid when a node reads " + arguments.file +
+      ".digest as admin_token_file");
   return done;
 }
 
@@ -328,7 +328,7 @@ void add_token_commands(CLI::App& app, Chosen& chosen) {
            })
       .add_option("--user", group.arguments->name, "Only the tokens of this user")
       ->type_name("USER");
-  group.add("revoke", "ID", "Revoke a token for good", "  ouro token revoke 5f1c0a7be2d94c38",
+  group.add("revoke", "ID", "Revoke a token permanently", "  ouro token revoke 5f1c0a7be2d94c38",
             run_token_revoke);
   group
       .add_local("generate", "Write a new admin token for admin_token_file; needs no node",

@@ -1,7 +1,9 @@
 // `ouro bucket`: how buckets keep their keys.
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/strong_commands.hpp"
+#include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
@@ -11,8 +13,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <limits>
 #include <optional>
-#include "cli/commands/used_buckets.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -37,10 +39,10 @@ std::string value_text(const Json& value) {
 
 /// "to n=2 r=quorum w=quorum, 31 of 256 arcs are there"
 std::string change_text(const Json& change) {
-  std::string text = change.at("aborting").get<bool>() ? "back to" : "to";
+  std::string text = change.at("aborting").get<bool>() ? "rolling back to" : "to";
   for (const char* const name : {"n", "r", "w"})
     text += fmt::format(" {}={}", name, value_text(change.at(name)));
-  return text + fmt::format(", {} of {} arcs are there", value_text(change.at("arcs_done")),
+  return text + fmt::format(", {} of {} arcs done", value_text(change.at("arcs_done")),
                             value_text(change.at("arcs")));
 }
 
@@ -82,7 +84,7 @@ std::string list_text(const Json& document, const std::set<std::string>& used) {
   add("(defaults)", document.at("defaults"));
   for (const Json& bucket : document.at("buckets")) add(bucket.at("name"), bucket);
   for (const std::string& name : unconfigured(document, used))
-    rows.push_back({name, "as the defaults"});
+    rows.push_back({name, "uses the defaults"});
   return aligned(rows);
 }
 
@@ -109,6 +111,16 @@ int list_buckets(const Reach& reach) {
   });
 }
 
+/// Converts a TTL with one of the units of `--ttl`. Returns nothing for another unit or on
+/// overflow.
+std::optional<std::uint64_t> ttl_seconds(std::uint64_t count, char unit) {
+  constexpr std::array<std::uint64_t, 4> factors{1, 60, 3600, 86'400};
+  const std::size_t at = std::string_view("smhd").find(unit);
+  if (at >= factors.size() || count > std::numeric_limits<std::uint64_t>::max() / factors.at(at))
+    return std::nullopt;
+  return count * factors.at(at);
+}
+
 /// "ttl=3600" as a member of a JSON object: numbers and truth values are what they look like.
 std::optional<std::pair<std::string, Json>> parse_property(const std::string& typed) {
   const std::size_t equals = typed.find('=');
@@ -119,6 +131,8 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (error == std::errc{} && end == value.data() + value.size() && name != "placement")
     return std::pair(name, Json(number));
+  if (name == "ttl" && error == std::errc{} && end + 1 == value.data() + value.size())
+    if (const auto seconds = ttl_seconds(number, *end)) return std::pair(name, Json(*seconds));
   return std::pair(name, Json(value));
 }
 
@@ -140,7 +154,7 @@ int set_bucket(const BucketArguments& arguments) {
   if (!present || !present->ok()) return tell_failure(present, false);
   Json properties = Json::parse(present->body, nullptr, false);
   if (!properties.is_object())
-    return tell_failure(Error{ErrorCode::corruption, "no answer of a node"}, false);
+    return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
   for (const char* const told : {"name", "configured", "change", "warnings", "as_of", "epoch"})
     properties.erase(told);
   if (changes.contains("conflict") && changes.at("conflict") == "strong")
@@ -165,8 +179,8 @@ int say_what_truncates(const BucketArguments& arguments, bool* has_keys = nullpt
     const std::size_t keys = page.value("items", Json::array()).size();
     const bool more = page.value("more", false);
     if (has_keys != nullptr) *has_keys = more || keys > 0;
-    return fmt::format("{}{} key{} of {} would be deleted\n", more ? "more than " : "", keys,
-                       keys == 1 ? "" : "s", arguments.name);
+    return fmt::format("{}{} of {} would be deleted\n", more ? "more than " : "",
+                       with_noun(keys, "key"), arguments.name);
   });
 }
 
@@ -211,7 +225,7 @@ int truncate_bucket(const BucketArguments& arguments) {
   if (arguments.dry_run) return say_what_truncates(arguments);
   if (const auto held = held_back(arguments)) return *held;
   return ask_and_print(arguments.reach, {"DELETE", target_of(arguments.name) + "?keep=properties"},
-                       [&](const Json&) { return arguments.name + " has no keys any more\n"; });
+                       [&](const Json&) { return arguments.name + " was truncated\n"; });
 }
 
 }  // namespace
@@ -219,7 +233,7 @@ int truncate_bucket(const BucketArguments& arguments) {
 void add_buckets(CLI::App& app, Chosen& chosen) {
   CLI::App& group = add_command(app, "bucket", "Manage buckets and their properties",
                                 "  ouro bucket list\n"
-                                "  ouro bucket set sessions ttl=3600 conflict=lww\n"
+                                "  ouro bucket set sessions ttl=1h conflict=lww\n"
                                 "  ouro bucket set users placement=/ require_context=true");
   group.require_subcommand(1);
   const auto arguments = std::make_shared<BucketArguments>();

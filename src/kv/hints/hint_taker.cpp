@@ -15,7 +15,7 @@ namespace {
 
 // They are looked at and merged as one, and then comes a pause: not only this node's clients would
 // wait for a loop that is busy for long, but all who share its processor.
-constexpr std::size_t in_one_go = 8;
+constexpr std::size_t in_one_go = 32;
 
 bool has_all(const DotSet& seen, const std::vector<Dot>& dots) {
   return !dots.empty() &&
@@ -45,7 +45,7 @@ struct HintTaker::Taken {
 Task<Deliveries> HintTaker::take(DeliverOrder order, Instant deadline) {
   Clock& clock = parts_.loop.clock();
   Deliveries deliveries(order.rows.size(),
-                        Error{ErrorCode::timeout, "this node was too slow to take it"});
+                        Error{ErrorCode::timeout, "timed out storing the hint on this node"});
   Task<bool> reached = reach_epoch(parts_.metadata, clock, order.epoch, deadline);
   if (!co_await std::move(reached)) co_return deliveries;
 

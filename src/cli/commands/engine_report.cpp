@@ -5,6 +5,7 @@
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
 #include "kv/storage/tables.hpp"
+#include "strong/host/shard_format.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -84,6 +85,7 @@ std::vector<TableSpec> default_tables(const std::string& directory) {
   const std::string name = name_of(directory);
   if (name == "data") return kv::data_tables();
   if (name == "meta") return {{"system", false}};
+  if (name == "strong") return strong::shard_tables();
   return {};
 }
 

@@ -21,7 +21,8 @@ constexpr std::size_t bundle_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t bundle_heads_max = 4096;
 constexpr std::size_t log_share_min = std::size_t{16} << 10;
 constexpr std::size_t log_share_max = std::size_t{16} << 20;
-/// How much of the engine's reserve a loop may use on a full disk, for deletes and elections.
+/// How much of the engine's reserve a loop may use for the entries of leaders whose disks have
+/// room.
 constexpr std::size_t reserve_bytes_max = std::size_t{2} << 20;
 constexpr unsigned pressure_to_reject = 900;
 
@@ -57,6 +58,16 @@ struct OpenBundle {
   std::vector<ShardId> shards;
   std::size_t bytes = 0, heads = 0;
 };
+
+/// Whether the replica of a node with a full disk has only elections, deletes or a drop to log. A
+/// leader with a full disk admits no new values. These writes are the way to free space, so only
+/// the engine limits them.
+bool stores_no_new_values(const HostContext& host, const Replica& replica) {
+  const NodeId leader = replica.leader();
+  return leader == raft::no_node || leader == host.parts.self ||
+         host.declining_peers.contains(leader) ||
+         replica.assignment().bucket->phase == cluster::StrongPhase::dropping;
+}
 
 }  // namespace
 
@@ -156,11 +167,11 @@ void Host::turn() {
 
 // What the engine refuses stays with the replicas, and the next tick offers it again.
 void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
-  if (reserve_used_ >= reserve_bytes_max) return;
   engine::Batch batch;
   Writes writes;
   bool must_sync = false;
   for (const auto& replica : replicas) {
+    if (reserve_used_ >= reserve_bytes_max && !stores_no_new_values(context_, *replica)) continue;
     const bool ran = !replica->is_stopped();
     std::optional<Replica::Write> write = replica->stage(batch);
     if (ran && replica->is_stopped()) return;  // it has left a part of an entry in the batch

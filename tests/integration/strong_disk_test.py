@@ -1,0 +1,141 @@
+"""The database of strong buckets on real disks that fill up or are corrupted, and what doctor reports."""
+import json
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import cluster
+from cluster import run_ouro, wait_until
+
+VALUES = {f"k{number}": random.Random(number).randbytes(30_000) for number in range(100)}
+RESERVE = 32 << 20  # two memtables
+IN_NAMESPACE = ["unshare", "--user", "--map-root-user", "--mount"]
+
+
+def findings(node):
+    return {advice["code"] for advice in node.ask("GET", "/v1/overview").json()["advice"]}
+
+
+def metric(node, series):
+    lines = node.ask("GET", "/metrics").body.decode().splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith(series))
+
+
+def corrupt(path):
+    data = bytearray(path.read_bytes())
+    data[len(data) // 4] ^= 0xff
+    path.write_bytes(data)
+
+
+class StrongDiskTest(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-strong-"))
+        self.addCleanup(shutil.rmtree, self.root, ignore_errors=True)
+
+    def fill(self, node):
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":2}').status, 201)
+        for key, value in VALUES.items():
+            wait_until(lambda: node.put(key, value, bucket="s").status < 300, 60, "a write")
+
+    def assert_readable(self, node):
+        for key, value in VALUES.items():
+            wait_until(lambda: node.get(key, "s").body == value, 60, f"{key} is read")
+
+    def wait_for_finding(self, node, code):
+        wait_until(lambda: code in findings(node), 60, f"the finding {code}")
+        self.assertIn(b"ouro bucket shards s", run_ouro("doctor", "--node", f"127.0.0.1:{node.port}").stdout)
+
+    def test_corrupt_replicas_are_fetched_again_and_doctor_follows_the_shards(self):
+        demo = cluster.Cluster(self.root / "demo", 3, {"OURO_MEMTABLE_MIB": "1"})
+        self.addCleanup(demo.stop)
+        node = demo.start().nodes[0]
+        self.fill(node)
+        directories = {member["name"]: pathlib.Path(member["data_dir"]) for member in demo.state()["members"]}
+        for name, pattern in ("n2", "strong/*.sst"), ("n3", "strong/manifest-*"):
+            demo.kill(name)
+            self.wait_for_finding(node, "shard_degraded")
+            corrupt(max(directories[name].glob(pattern), key=lambda path: path.stat().st_size))
+            demo.start_node(name)
+            wait_until(lambda: metric(demo.node(name), 'ouro_shard_snapshots_total{direction="received"}') > 0
+                       and not any(code.startswith("shard_") for code in findings(node)), 120, f"{name} recovers")
+        demo.kill("n1")
+        self.assert_readable(demo.node("n2"))
+        demo.kill("n3")
+        self.wait_for_finding(demo.node("n2"), "shard_unavailable")
+
+    def test_the_only_replica_serves_nothing_after_a_repair_until_it_is_recovered(self):
+        server = cluster.Process("n1", self.root / "n1")
+        self.addCleanup(server.stop)
+        server.start("--memtable-mib", "1")
+        self.fill(server.node)
+        server.stop()
+        corrupt(next(server.directory.glob("strong/manifest-*")))
+        server.start()
+        self.wait_for_finding(server.node, "shard_forgot")
+        self.assertEqual(server.node.get("k1", "s", "?timeout=300").status, 503)
+        done = run_ouro("bucket", "recover", "s", "--accept-data-loss", "--node", f"127.0.0.1:{server.node.port}")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assert_readable(server.node)
+
+    def start_on_small_disk(self):
+        """A node whose directory is on a tmpfs of its own, and the path of that file system from here."""
+        disk = self.root / "disk"
+        disk.mkdir()
+        mount = ["sh", "-c", 'mount -t tmpfs -o size=128m tmpfs "$0" && exec "$@"', disk]
+        if subprocess.run([*IN_NAMESPACE, *mount, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs user namespaces")
+        server = cluster.Process("n1", disk / "n1")
+        self.addCleanup(server.stop)
+        with open(server.log, "ab") as log:
+            server.process = subprocess.Popen(
+                [*IN_NAMESPACE, *mount, cluster.OURO, *server.arguments, "--memtable-mib", "16"],
+                stdout=log, stderr=log)
+        wait_until(server.is_ready, cluster.START_SECONDS, "the node serves")
+        return server, pathlib.Path(f"/proc/{server.process.pid}/root{disk}")
+
+    def fill_disk(self, server, disk, left):
+        def is_full():  # the node frees space too, so the filler grows until writes are rejected
+            space = os.statvfs(disk)
+            with open(disk / "filler", "ab") as filler:
+                if (excess := space.f_bavail * space.f_frsize - left) > 0:
+                    os.posix_fallocate(filler.fileno(), filler.tell(), excess)
+            answer = server.node.put("more", b"v", bucket="s", query="?timeout=500")
+            return answer.status == 507 and not server.is_ready()
+
+        wait_until(is_full, 60, "writes are rejected and /readyz fails")
+
+    def test_writes_stop_on_a_full_disk_and_resume_when_there_is_room(self):
+        server, disk = self.start_on_small_disk()
+        node = server.node
+        self.fill(node)
+        for left in RESERVE // 2, 0:
+            with self.subTest(left=left):
+                self.fill_disk(server, disk, left)
+                self.assertEqual(node.get("k1", "s").body, VALUES["k1"])
+                (disk / "filler").unlink()
+                wait_until(lambda: node.put("more", b"v", bucket="s").status < 300, 60, "writes resume")
+                self.assert_readable(node)
+
+    def test_deletes_and_a_drop_succeed_on_a_nearly_full_disk(self):
+        server, disk = self.start_on_small_disk()
+        node = server.node
+        self.fill(node)
+
+        def change_long_keys(op, **fields):
+            for first in range(0, 800, 100):
+                ops = [{"op": op, "key": f"{number:04000}", **fields} for number in range(first, first + 100)]
+                answer = node.ask("POST", "/v1/txn/s", json.dumps({"then": ops}))
+                self.assertEqual(answer.status, 200, answer)
+
+        change_long_keys("put", value="v")
+        self.fill_disk(server, disk, RESERVE // 2)
+        change_long_keys("delete")  # more than a follower may take from the reserve
+        self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
+
+
+if __name__ == "__main__":
+    cluster.main()

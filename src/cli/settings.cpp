@@ -157,7 +157,7 @@ constexpr std::array table{
     plain<&Config::admin_token_file>(
         {.name = "admin_token_file",
          .value = "FILE",
-         .help = "File with a token that the node enrolls, once, for the user admin.",
+         .help = "File with a token, or its digest, that the node enrolls once for the user admin.",
          .live = true}),
     plain<&Config::auth_max_staleness_seconds>(
         {.name = "auth_max_staleness_seconds",
@@ -254,6 +254,12 @@ constexpr std::array table{
          .least = 0,
          .most = 1 << 12,
          .help = "Rate limit in MiB/s for incoming arc transfers, per event loop; 0 for no limit.",
+         .live = true}),
+    plain<&Config::background_priority>(
+        {.name = "background_priority",
+         .words = "latency balanced recovery",
+         .help = "Whether hint delivery, repair and transfers favor client latency or recovery "
+                 "speed.",
          .live = true}),
     plain<&Config::drain_seconds>(
         {.name = "drain_seconds",

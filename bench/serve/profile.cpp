@@ -17,6 +17,7 @@
 #include <span>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -42,8 +43,8 @@ constexpr std::array profiled{Profiled{"GET", Action::read, 4000},
                               Profiled{"PUT in a batch of 100", Action::update, 80, 100},
                               Profiled{"Scan of 50 keys", Action::scan, 400}};
 
-/// For the first entries of `profiled`, built by g++ 12 for x86-64 with tcmalloc. About 15% above
-/// the counts in docs/benchmarks.md: periodic work adds more on a slow machine.
+/// For the first entries of `profiled`, built by g++ 12 for x86-64 with tcmalloc: about 15% above
+/// the counts in docs/benchmarks.md.
 struct CountLimit {
   double instructions, allocations;
 };
@@ -82,7 +83,23 @@ bool ask(const Running& running, const Profiled& asked) {
   };
   const auto result = client::run_load(
       options, [&] { return std::make_unique<OuroSession>(session, form); }, next);
-  return result && result->failed == 0 && result->operations() == asked.requests;
+  if (!result) {
+    std::fprintf(stderr, "%s: %s\n", asked.name, result.error().message.c_str());
+    return false;
+  }
+  for (const auto& [status, count] : result->refusals)
+    std::fprintf(stderr, "%s: %s responses with status %u\n", asked.name,
+                 std::to_string(count).c_str(), status);
+  return result->failed == 0 && result->operations() == asked.requests;
+}
+
+/// The port is open before the node is ready, and valgrind is slow on the first use of any code.
+bool load_keys(const Running& running) {
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    if (ask(running, {"Loading", Action::insert, keys})) return true;
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+  return false;
 }
 
 /// What a dump of callgrind says (its manual, "Callgrind Format Specification"): what each function
@@ -90,6 +107,14 @@ bool ask(const Running& running, const Profiled& asked) {
 struct Dump {
   std::map<std::string, double> instructions;
   double allocations = 0;
+  double seconds = 0;
+
+  /// Takes out the periodic work, which would make the counts depend on the machine's speed.
+  void subtract(const Dump& idle) {
+    const double times = seconds / idle.seconds;
+    for (const auto& [function, count] : idle.instructions) instructions[function] -= count * times;
+    allocations -= idle.allocations * times;
+  }
 
   double total() const {
     return std::accumulate(instructions.begin(), instructions.end(), 0.0,
@@ -160,23 +185,40 @@ std::vector<Dump> count_instructions(const Settings& settings, const std::string
   const std::string out = directory + "/callgrind";
   const auto running = start_node(settings, directory,
                                   {"valgrind", "--tool=callgrind", "--callgrind-out-file=" + out});
-  if (!running || !ask(*running, {"", Action::insert, keys})) return {};
+  if (!running || !load_keys(*running)) return {};
   const std::string pid = std::to_string(running->processes.front().pid());
+  int written = 0;
+  const auto record = [&](const std::function<bool()>& work) -> std::optional<Dump> {
+    output_of("callgrind_control --zero " + pid);
+    const auto began = std::chrono::steady_clock::now();
+    if (!work()) return std::nullopt;
+    output_of("callgrind_control --dump " + pid);
+    const std::chrono::duration<double> time = std::chrono::steady_clock::now() - began;
+    Dump dump = DumpReader().read(out + "." + std::to_string(++written));
+    dump.seconds = time.count();
+    return dump.total() > 0 ? std::optional(std::move(dump)) : std::nullopt;
+  };
+  const auto rest = [] {
+    std::this_thread::sleep_for(std::chrono::seconds(5));
+    return true;
+  };
+  rest();  // for the work that loading left
+  const std::optional<Dump> idle = record(rest);
+  if (!idle) return {};
   std::vector<Dump> dumps;
   for (const Profiled& asked : std::span(profiled).first(count)) {
-    output_of("callgrind_control --zero " + pid);
-    if (!ask(*running, asked)) return {};
-    output_of("callgrind_control --dump " + pid);
-    dumps.push_back(DumpReader().read(out + "." + std::to_string(dumps.size() + 1)));
-    if (dumps.back().total() == 0) return {};
-    show(asked, dumps.back());
+    std::optional<Dump> dump = record([&] { return ask(*running, asked); });
+    if (!dump) return {};
+    dump->subtract(*idle);
+    show(asked, *dump);
+    dumps.push_back(*std::move(dump));
   }
   return dumps;
 }
 
 bool count_system_calls(const Settings& settings, const std::string& directory) {
   const auto running = start_node(settings, directory, {});
-  if (!running || !ask(*running, {"", Action::insert, keys})) return false;
+  if (!running || !load_keys(*running)) return false;
   const std::string pid = std::to_string(running->processes.front().pid());
   for (const Profiled& asked : profiled) {
     const std::string out = directory + "/calls-" + std::to_string(static_cast<int>(asked.action)) +

@@ -37,6 +37,8 @@ class BackupTest(unittest.TestCase):
         cluster.commit_staged(first.node)
         for i in range(KEYS):
             self.assertEqual(first.node.put(f"k{i}", "v", query="?pw=3").status, 201)
+        self.assertEqual(first.node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":2}').status, 201)
+        etag = first.node.put("k", "strong", bucket="s").headers["etag"]
         for node in self.nodes:
             node.stop()
             shutil.copytree(node.directory, f"{node.directory}.copy")
@@ -59,6 +61,13 @@ class BackupTest(unittest.TestCase):
             cluster.wait_until(
                 lambda node=node: node.node.put(node.name, "new", query="?pw=3").status
                 in (201, 204), 60, f"{node.name} takes writes")
+
+        recover = ("bucket", "recover", "s", "--accept-data-loss", "--node", f"127.0.0.1:{first.node.port}")
+        self.assertEqual(first.node.get("k", "s", "?timeout=200").status, 503)
+        cluster.wait_until(lambda: cluster.run_ouro(*recover).returncode == 0, 60, "the strong bucket is recovered")
+        cluster.wait_until(lambda: first.node.get("k", "s").body == b"strong", 60, "its key is read")
+        era, earlier_era = (int(text[1:6], 16) for text in (first.node.put("k", "v", bucket="s").headers["etag"], etag))
+        self.assertGreater(era, earlier_era + 1000)
 
 
 if __name__ == "__main__":

@@ -56,6 +56,9 @@ class Python(ExampleNode):
         self.assertIn(f"version: '{wheel.name.split('-')[1]}'", (ROOT / "meson.build").read_text())
         self.install_and_use("from_wheel", wheel)
 
+    def test_with_the_urllib3_of_the_distribution(self):
+        run(PYTHON, "-B", ROOT / "tests" / "integration" / "python_client_test.py")
+
     def test_from_a_git_url(self):
         repository = self.checkout("repository")
         for command in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com",

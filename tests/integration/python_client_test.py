@@ -107,6 +107,8 @@ class PythonClient(ClientCluster):
         self.assertEqual(put(token=""), "NotApplied: unauthenticated")
         self.assertEqual(put(token="", cert_file=self.cert_file, key_file=self.key_file), "ok")
         self.assertEqual(put(ca_file=self.other_ca_file), "NotApplied: untrusted")
+        # The same node, under a name that its certificate does not have.
+        self.assertEqual(put(nodes=self.seed.replace("127.0.0.1", "127.1")), "NotApplied: untrusted")
 
     def test_netrc_and_proxy_variables_change_nothing(self):
         netrc = pathlib.Path(self.temporary) / ".netrc"
@@ -239,18 +241,21 @@ class PythonClient(ClientCluster):
         self.assertEqual((event.kind, event.key), ("delete", b"w/old"))
 
     def test_a_watch_ends_when_its_bucket_is_dropped(self):
-        watch = self.direct("dropped").watch()
+        watch, idle = (self.direct("dropped").watch() for _ in range(2))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             ended = pool.submit(verdict, watch.next, 60)
             self.admin("DELETE", "/v1/buckets/dropped")
             self.assertEqual(ended.result(), "NotApplied: watch_ended")
+        self.assertEqual(verdict(idle.next, 60), "NotApplied: watch_ended")
 
     def test_a_lock_excludes_others_and_its_fence_stops_a_holder_that_has_lost_it(self):
-        bucket = self.direct("strong")
+        bucket = self.proxied("strong")
         with Lock(bucket, "job", ttl=300) as first:
             first.fenced.put("holder", "first", WriteOptions(lease=first.lease))
             for wait in (0, 1):
                 self.assertEqual(verdict(Lock, bucket, "job", wait=wait), "NotApplied: lock_held")
+            self.proxy.script("drop", "POST /v1/locks")
+            self.assertEqual(verdict(Lock, bucket, "job", wait=1), "OutcomeUnknown: lock_held")
             self.admin("DELETE", f"/v1/leases/strong/{first.lease}")
             with Lock(bucket, "job", ttl=300, wait=0) as second:
                 self.assertGreater(second.token, first.token)

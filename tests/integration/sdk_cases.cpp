@@ -1,5 +1,6 @@
 // The C++ client against a real cluster. cpp_client_test.py starts the cluster and a fault proxy,
 // and names them in the environment; client_fixture.py and fault_proxy.py describe them.
+#include "client/sdk/node_pool.hpp"
 #include "net/http/http_client.hpp"
 #include "tests/support/catch.hpp"
 
@@ -74,6 +75,28 @@ std::string verdict(const Outcome<T>& outcome) {
 
 Change increment(const Entry& entry) {
   return std::to_string(entry.exists() ? std::stoi(entry.values[0].data) + 1 : 1);
+}
+
+TEST_CASE("failover reaches every node, round after round, past one that is excluded") {
+  NodePool pool(*client::parse_endpoints("a,b,c"));
+  std::string order;
+  for (int i = 0; i < 6; ++i) {
+    const client::Endpoint node = pool.pick({"http://a:7070"}).value();
+    order += node.host;
+    pool.report_failure(node);
+  }
+  CHECK(order == "bcbcbc");
+}
+
+TEST_CASE("discovery skips downgrades and foreign loopback addresses, and forgets old members") {
+  const std::vector<client::Endpoint> seeds = *client::parse_endpoints("https://db1");
+  NodePool pool(seeds);
+  pool.set_members(seeds[0], *client::parse_endpoints("http://db3,https://127.0.0.1,https://db2"));
+  CHECK((pool.nodes().size() == 2 && pool.nodes()[1].host == "db2"));
+  pool.set_members(seeds[0], {});
+  CHECK((pool.nodes().size() == 1 && pool.nodes()[0].host == "db1"));
+  const Client remote = Client::open({.nodes = "db1", .token = "secret"}).value();
+  CHECK(remote.nodes() == std::vector<std::string>{"https://db1:7070"});
 }
 
 TEST_CASE("any bytes are a key and a value, in both kinds of bucket") {
@@ -303,11 +326,12 @@ TEST_CASE("a watch continues from a snapshot or a cursor, and over lost response
 
 TEST_CASE("a watch ends when its bucket is dropped") {
   const Bucket bucket = proxied("dropped");
-  Watch watch = bucket.watch().value();
+  Watch watch = bucket.watch().value(), idle = bucket.watch().value();
   std::future<std::string> ended =
       std::async(std::launch::async, [&watch] { return verdict(watch.next(60s)); });
   raw("POST", "/control/admin", "DELETE\n/v1/buckets/dropped");
-  CHECK(ended.get().starts_with("not applied"));
+  CHECK(ended.get() == "not applied: watch_ended");
+  CHECK(verdict(idle.next(60s)) == "not applied: watch_ended");
 }
 
 TEST_CASE("a lock excludes others, and its fence stops a holder that has lost it") {
@@ -316,6 +340,8 @@ TEST_CASE("a lock excludes others, and its fence stops a holder that has lost it
   first.fenced().put("holder", "first", {.lease = first.lease()}).value();
   CHECK(verdict(Lock::acquire(bucket, "job", {.wait = 0s})) == "not applied: lock_held");
   CHECK(verdict(Lock::acquire(bucket, "job", {.wait = 1s})) == "not applied: lock_held");
+  script("drop", "POST /v1/locks");
+  CHECK(verdict(Lock::acquire(bucket, "job", {.wait = 1s})) == "outcome unknown: lock_held");
   raw("DELETE", "/v1/leases/strong/" + first.lease());
   {
     const Lock second = Lock::acquire(bucket, "job", {.ttl = 300s, .wait = 0s}).value();

@@ -23,6 +23,7 @@ struct LockOptions {
 /// it. The const members are safe to use from any thread; a moved-from Lock can only be destroyed.
 class Lock {
  public:
+  /// After a failure of either kind, its lease is revoked or left to expire.
   [[nodiscard]] static Outcome<Lock> acquire(const Bucket& bucket, const std::string& name,
                                              const LockOptions& options = {});
 

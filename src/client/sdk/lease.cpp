@@ -65,14 +65,12 @@ void Lease::abandon() {
 Outcome<void> Lease::revoke() {
   if (!renewer_.joinable()) return revoked_;
   abandon();
-  const ClientOptions& options = transport_->options();
   const Outcome<Response> response =
       transport_->send({.method = "DELETE",
                         .target = target_,
                         .writes = true,
                         .accepted_code = "lease_not_found",
-                        .timeout = std::min(ttl_, options.timeout),
-                        .attempt_timeout = std::min(ttl_ / 2, options.attempt_timeout)});
+                        .timeout = std::min(ttl_, transport_->options().timeout)});
   renewer_.join();
   if (!response) revoked_ = response.error();
   return revoked_;
@@ -82,8 +80,7 @@ void Lease::keep_renewing(TimePoint granted) {
   constexpr Milliseconds retry_pause{50};
   // Short calls leave time for several nodes within the TTL, and let revoke() return promptly.
   const Milliseconds timeout = std::min(ttl_ / 4, transport_->options().attempt_timeout);
-  const Request renewal{
-      .method = "PUT", .target = target_, .timeout = timeout, .attempt_timeout = timeout};
+  const Request renewal{.method = "PUT", .target = target_, .timeout = timeout};
   TimePoint due = granted + ttl_ / 4;
   while (!wait_until_invalid(
       std::chrono::ceil<Milliseconds>(due - std::chrono::steady_clock::now()))) {

@@ -18,6 +18,11 @@ Outcome<std::string> queue_for_lock(Transport& transport, const std::string& tar
   const TimePoint start = std::chrono::steady_clock::now();
   const seconds limit = std::max(wait.value_or(seconds::max()), seconds());
   seconds left = limit;
+  bool indeterminate = false;
+  const auto failure = [&indeterminate](const char* code, std::string message) {
+    return Failure{indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied,
+                   code, std::move(message)};
+  };
   do {
     const seconds hold = std::min(left, request_wait_max);
     const Outcome<Response> response = transport.send(
@@ -26,16 +31,18 @@ Outcome<std::string> queue_for_lock(Transport& transport, const std::string& tar
          .headers = {{"Content-Type", "application/json"}},
          .body = R"({"lease":")" + lease.id() + R"(","wait":)" + std::to_string(hold.count()) + "}",
          .writes = true,
+         .sent_before = indeterminate,
          .hold = hold});
     if (!response) return response.error();
+    indeterminate = response->after_indeterminate;
     if (!lease.valid())
-      return Failure{Failure::Kind::not_applied, "lease_not_found",
-                     "the lease could not be renewed while waiting for the lock"};
+      return failure("lease_not_found",
+                     "the lease could not be renewed while waiting for the lock");
     if (response->status == 200) return decode_id(response->body, "token");
     left = limit - std::chrono::round<seconds>(std::chrono::steady_clock::now() - start);
   } while (left > seconds());
-  return Failure{Failure::Kind::not_applied, "lock_held",
-                 "the lock is still held after " + std::to_string(limit.count()) + " s"};
+  return failure("lock_held",
+                 "the lock is still held after " + std::to_string(limit.count()) + " s");
 }
 
 }  // namespace

@@ -10,22 +10,21 @@ bool is_loopback_host(std::string_view host) {
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
 }
 
-NodePool::NodePool(std::vector<client::Endpoint> seeds)
-    : seed_count_(seeds.size()), nodes_(std::move(seeds)) {}
+NodePool::NodePool(std::vector<client::Endpoint> seeds) : nodes_(std::move(seeds)) {
+  for (const client::Endpoint& seed : nodes_) seed_urls_.insert(seed.url());
+}
 
 std::optional<client::Endpoint> NodePool::pick(const std::set<std::string>& excluded) const {
   const std::lock_guard guard(mutex_);
-  for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    const client::Endpoint& node = nodes_[(current_ + i) % nodes_.size()];
+  for (const client::Endpoint& node : nodes_)
     if (!excluded.contains(node.url())) return node;
-  }
   return std::nullopt;
 }
 
 void NodePool::report_failure(const client::Endpoint& node) {
   const std::lock_guard guard(mutex_);
-  // Another thread may have moved on already.
-  if (nodes_[current_].url() == node.url()) current_ = (current_ + 1) % nodes_.size();
+  const auto failed = std::ranges::find(nodes_, node.url(), &client::Endpoint::url);
+  if (failed != nodes_.end()) std::rotate(failed, failed + 1, nodes_.end());
 }
 
 std::vector<client::Endpoint> NodePool::nodes() const {
@@ -36,18 +35,16 @@ std::vector<client::Endpoint> NodePool::nodes() const {
 void NodePool::set_members(const client::Endpoint& source,
                            const std::vector<client::Endpoint>& members) {
   const std::lock_guard guard(mutex_);
-  const std::string in_use = nodes_[current_].url();
-  nodes_.resize(seed_count_);
-  std::set<std::string> urls;
-  for (const client::Endpoint& seed : nodes_) urls.insert(seed.url());
-  current_ = std::min(current_, seed_count_ - 1);
+  std::set<std::string> listed;
+  for (const client::Endpoint& node : nodes_) listed.insert(node.url());
+  std::set<std::string> urls = seed_urls_;
   for (const client::Endpoint& member : members) {
     if (source.tls && !member.tls) continue;
     if (is_loopback_host(member.host) && !is_loopback_host(source.host)) continue;
-    if (!urls.insert(member.url()).second) continue;
-    if (member.url() == in_use) current_ = nodes_.size();
-    nodes_.push_back(member);
+    if (urls.insert(member.url()).second && !listed.contains(member.url()))
+      nodes_.push_back(member);
   }
+  std::erase_if(nodes_, [&urls](const auto& node) { return !urls.contains(node.url()); });
   std::erase_if(idle_, [&urls](const auto& idle) { return !urls.contains(idle.first); });
 }
 

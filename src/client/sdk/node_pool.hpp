@@ -43,10 +43,9 @@ class NodePool {
  private:
   static constexpr std::size_t idle_per_node_max = 32;
 
-  const std::size_t seed_count_;
+  std::set<std::string> seed_urls_;
   mutable std::mutex mutex_;             // guards everything below
-  std::vector<client::Endpoint> nodes_;  // the seeds, then the discovered nodes
-  std::size_t current_ = 0;
+  std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last
   TimePoint next_discovery_{};
   std::map<std::string, std::vector<net::HttpClient>> idle_;  // by URL
 };

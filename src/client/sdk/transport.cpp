@@ -18,7 +18,6 @@ namespace {
 constexpr Milliseconds discovery_interval = std::chrono::seconds(60);
 constexpr Milliseconds discovery_retry_interval = std::chrono::seconds(5);
 constexpr Milliseconds discovery_timeout = std::chrono::seconds(2);
-constexpr Milliseconds attempt_timeout_min{100};
 // A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
 constexpr std::uint64_t response_size_max = std::uint64_t{512} << 20;
 
@@ -72,18 +71,17 @@ Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
     : options_(std::move(options)), pool_(shuffled(std::move(seeds))) {}
 
 Outcome<Response> Transport::send(const Request& request) {
-  const TimePoint deadline =
-      std::chrono::steady_clock::now() + request.timeout.value_or(options_.timeout) + request.hold;
-  const Milliseconds attempt_timeout = request.attempt_timeout.value_or(options_.attempt_timeout);
+  const Milliseconds timeout = request.timeout.value_or(options_.timeout);
+  const TimePoint deadline = std::chrono::steady_clock::now() + timeout + request.hold;
+  // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+  const Milliseconds attempt_timeout = std::min(timeout, options_.attempt_timeout);
   bool indeterminate = request.sent_before;
   std::set<std::string> excluded;
   Failure last;
   unsigned failures = 0;
   while (const std::optional<client::Endpoint> node = pool_.pick(excluded)) {
     const TimePoint sent = std::chrono::steady_clock::now();
-    const auto left = std::chrono::ceil<Milliseconds>(deadline - sent);
-    Result<net::HttpClientResponse> response =
-        attempt(*node, request, std::min(attempt_timeout, std::max(left, attempt_timeout_min)));
+    Result<net::HttpClientResponse> response = attempt(*node, request, attempt_timeout);
     std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       if (response && options_.discover && !request.timeout) discover(*node);

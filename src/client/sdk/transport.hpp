@@ -30,9 +30,8 @@ struct Request {
   /// How long the node may hold the request besides its timeout, as for a long poll.
   Milliseconds hold{};
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
-  /// Replace the client's two timeouts. Such a request is urgent and never waits for discovery.
+  /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
   std::optional<Milliseconds> timeout{};
-  std::optional<Milliseconds> attempt_timeout{};
 
   /// Makes this a write under `key`, or under a new key if that is empty.
   void make_idempotent(const std::string& key);

@@ -22,7 +22,12 @@ Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
   Milliseconds left = wait;
   while (events_.empty() && ended_.empty()) {
     const Outcome<void> polled = poll(std::clamp(left, poll_time_min, poll_time_max));
-    if (!polled) return polled.error();
+    if (!polled) {
+      Failure failure = polled.error();
+      // The first poll was valid, so the bucket has changed between two polls.
+      if (failure.code == "invalid_argument") failure.code = "watch_ended";
+      return failure;
+    }
     left = wait - std::chrono::ceil<Milliseconds>(std::chrono::steady_clock::now() - start);
     if (left <= Milliseconds()) break;
   }

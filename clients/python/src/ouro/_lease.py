@@ -46,15 +46,14 @@ class Lease:
         self.abandon()
         try:
             self._transport.send(Request("DELETE", self._path, writes=True, accepted_code="lease_not_found",
-                                         timeout=min(self._ttl, self._transport.timeout),
-                                         attempt_timeout=min(self._ttl / 2, self._transport.attempt_timeout)))
+                                         timeout=min(self._ttl, self._transport.timeout)))
         finally:
             self._renewer.join()
 
     def _keep_renewing(self, granted: float) -> None:
         # Short calls leave time for several nodes within the TTL, and let revoke() return promptly.
         timeout = min(self._ttl / 4, self._transport.attempt_timeout)
-        renewal = Request("PUT", self._path, timeout=timeout, attempt_timeout=timeout)
+        renewal = Request("PUT", self._path, timeout=timeout)
         due = granted + self._ttl / 4
         while not self.wait_until_invalid(due - time.monotonic()):
             try:

@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 
 import urllib3
 from urllib3 import exceptions
+from urllib3.util.ssl_match_hostname import CertificateError
 
 from ._nodes import Node, NodeList
 from ._retry import FailedAttempt, Retry, back_off, classify, new_idempotency_key
@@ -40,9 +41,7 @@ class Request:
     accepted_code: str = ""  # an error code that is a regular response, such as not_found
     hold: float = 0  # how long the node may hold the request besides its timeout, as for a long poll
     sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
-    # These replace the client's two timeouts. Such a request is urgent and never waits for discovery.
-    timeout: float | None = None
-    attempt_timeout: float | None = None
+    timeout: float | None = None  # replaces the client's; such a request is urgent and never waits for discovery
 
     def make_idempotent(self, key: str | None) -> None:
         """Makes this a write under `key`, or under a new key."""
@@ -78,7 +77,7 @@ def _transport_failure(node: Node, error: Exception) -> FailedAttempt:
     cause = error.args[0] if error.args else None
     if isinstance(error, (exceptions.NewConnectionError, exceptions.ConnectTimeoutError)):
         return FailedAttempt("unreachable", detail, Retry.LATER, False)
-    if isinstance(cause, ssl.SSLCertVerificationError) or (
+    if isinstance(cause, (ssl.SSLCertVerificationError, CertificateError)) or (
             isinstance(cause, ssl.SSLError) and any(alert in str(cause) for alert in CERTIFICATE_ALERTS)):
         return FailedAttempt("untrusted", detail, Retry.ELSEWHERE, False)
     code = "timeout" if isinstance(error, exceptions.TimeoutError) else "connection_lost"
@@ -102,12 +101,13 @@ class Transport:
 
         Once an attempt of a write was indeterminate, the error is OutcomeUnknown whatever later attempts return.
         """
-        deadline = time.monotonic() + (request.timeout or self.timeout) + request.hold
+        timeout = request.timeout or self.timeout
+        deadline = time.monotonic() + timeout + request.hold
         indeterminate, failures = request.sent_before, 0
         excluded: set[Node] = set()
         while node := self.nodes.pick(excluded):
-            timeout = min(request.attempt_timeout or self.attempt_timeout, max(deadline - time.monotonic(), 0.1))
-            outcome = self._attempt(node, request, timeout)
+            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+            outcome = self._attempt(node, request, min(timeout, self.attempt_timeout))
             if isinstance(outcome, Response):
                 self._discover(node, request)
                 outcome.after_indeterminate = indeterminate
@@ -139,8 +139,12 @@ class Transport:
         if pool := self._pools.get(key):
             return pool
         if node.tls:
-            pool = urllib3.HTTPSConnectionPool(node.host, node.port, maxsize=IDLE_CONNECTIONS_PER_NODE,
-                                               ssl_context=self._tls or ssl.create_default_context())
+            context = self._tls or ssl.create_default_context()
+            # urllib3 1.26 does not tell the context an IP address, so urllib3 matches the host name itself.
+            context.check_hostname = False
+            pool = urllib3.HTTPSConnectionPool(
+                node.host, node.port, maxsize=IDLE_CONNECTIONS_PER_NODE, ssl_context=context,
+                cert_reqs="CERT_REQUIRED", assert_hostname=node.host)
         else:
             pool = urllib3.HTTPConnectionPool(node.host, node.port, maxsize=IDLE_CONNECTIONS_PER_NODE)
         return self._pools.setdefault(key, pool)

@@ -7,33 +7,35 @@ from ._lease import Fence, Lease
 from ._transport import Request, Transport
 from ._wire import bucket_path
 from .bucket import Bucket
-from .errors import Error, NotApplied
+from .errors import Error, NotApplied, OutcomeUnknown
 
 REQUEST_WAIT_SECONDS_MAX = 5  # bounds the time that it takes to notice a node that hangs
 
 
 def _queue_for_lock(transport: Transport, bucket: str, name: str, lease: Lease, wait: float) -> str:
     """Returns the token. Repeating the request with the same lease keeps the place in the queue."""
-    end = time.monotonic() + wait
+    end, indeterminate = time.monotonic() + wait, False
     while True:
         hold = math.ceil(min(max(end - time.monotonic(), 0), REQUEST_WAIT_SECONDS_MAX))
         request = Request("POST", bucket_path("locks", bucket) + "/", {"key": name},
-                          body={"lease": lease.id, "wait": hold}, writes=True, hold=hold)
+                          body={"lease": lease.id, "wait": hold}, writes=True, sent_before=indeterminate, hold=hold)
         response = transport.send(request)
+        indeterminate = response.after_indeterminate
+        kind = OutcomeUnknown if indeterminate else NotApplied
         if lease.wait_until_invalid(0):
-            raise NotApplied("lease_not_found", "the lease could not be renewed while waiting for the lock")
+            raise kind("lease_not_found", "the lease could not be renewed while waiting for the lock")
         if response.status == 200:
             with request.decoding():
                 return str(response.json()["token"])
         if end - time.monotonic() < 0.5:
-            raise NotApplied("lock_held", f"the lock is still held after {wait} s")
+            raise kind("lock_held", f"the lock is still held after {wait} s")
 
 
 class Lock:
     """Holds a lock under a lease of its own, which a background thread renews. Use it in a `with` statement.
 
-    The constructor queues for up to `wait` seconds, and then raises NotApplied with lock_held. `ttl` is how long the
-    lock outlives a holder that has crashed.
+    The constructor queues for up to `wait` seconds, and then raises an Error with lock_held. After any Error, its
+    lease is revoked or left to expire. `ttl` is how long the lock outlives a holder that has crashed.
 
     `fenced` is the lock's bucket; its writes fail with `fenced` unless the lock is held when they apply. `token` rises
     with every holder and compares as text. Keys written with WriteOptions(lease=lock.lease) end with the lock.

@@ -82,7 +82,12 @@ class Watch(Iterator[Event]):
         """The next event, or None if none comes within about `wait` seconds."""
         end = time.monotonic() + wait
         while not self._events and not self._ended:
-            self._poll(min(max(end - time.monotonic(), POLL_SECONDS_MIN), POLL_SECONDS_MAX))
+            try:
+                self._poll(min(max(end - time.monotonic(), POLL_SECONDS_MIN), POLL_SECONDS_MAX))
+            except NotApplied as error:
+                if error.code == "invalid_argument":  # the first poll was valid, so the bucket has changed since
+                    raise NotApplied("watch_ended", error.detail, error.status) from error
+                raise
             if time.monotonic() >= end:
                 break
         if self._ended and not self._events:

@@ -2,34 +2,73 @@
 
 #include "kv/coordinator/write_terms.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/flow/when_all.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
+#include "kv/model/failure.hpp"
 #include "kv/repair/answers.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/transfer/hand_over.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
+#include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
 namespace ouro::kv {
+namespace {
 
-// The part that this node's own replica has in a request that it takes up: it reads if it can, and
-// the first of the list writes. What it does for requests of others is counted as they ask.
-void Store::count(Operation operation, const KeyName& name) {
+/// What a write takes besides its value, on its way to all disks: so many small ones are too many
+/// as well.
+constexpr std::size_t size_of_none = 8192;
+
+/// A bundle is answered this much before its deadline at most, so that one write that times out
+/// does not take the results of the others with it.
+constexpr Duration bundle_reply_margin = std::chrono::milliseconds(100);
+
+/// Release 0.1.0 takes every reply in a bundle as final, and asks another replica only after a
+/// refusal of a single write.
+bool is_for_another_replica(const Outcome<Written>& outcome) {
+  if (outcome) return false;
+  const Failure failure = outcome.error();
+  return writing::is_stale(failure) || (writing::is_unfit(failure) && !writing::is_busy(failure));
+}
+
+/// Frames whose arcs have one home, and the places of their replies.
+struct HomeFrames {
+  std::vector<AddressedFrame> frames;
+  std::vector<std::size_t> places;
+  engine::Durability durability = engine::Durability::memory;
+};
+
+Task<void> apply_at_home(const Collaborators& with, HomeFrames part, OpenSpan& span,
+                         std::vector<Message>& replies) {
+  const std::vector<Status> statuses =
+      co_await with.homes.apply_all(std::move(part.frames), part.durability);
+  const Epoch epoch = with.metadata.view()->epoch();
+  const WallTime now = with.clocks.local_wall();
+  const Message taken = encode_apply_reply(Status(), epoch, now);
+  for (std::size_t i = 0; i < statuses.size(); ++i) {
+    if (!statuses[i]) span.fail();
+    replies[part.places[i]] = statuses[i] ? taken : encode_apply_reply(statuses[i], epoch, now);
+  }
+}
+
+}  // namespace
+
+// This node's own replica reads if it can. What it does for requests of others is counted as they
+// ask.
+void Store::count_read(const KeyName& name) {
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   const cluster::BucketProperties& bucket = view->bucket(name.bucket);
   const ring::Token token = ring::token_of(view->hash_seed(), name.bucket,
                                            ring::placement_part(name.key, bucket.placement));
   const ArcId arc{view->arc_of(token), bucket.family(), view->ring().arc_count()};
-  const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
-  if (operation == Operation::get) {
-    if (replicas.contains(with_.self)) load_.read(arc);
-  } else if (!replicas.writes.empty() && replicas.writes.front() == with_.self) {
-    load_.write(arc);
-  }
+  if (view->replicas(arc.arc, arc.n).contains(with_.self)) load_.read(arc);
 }
 
 /// A client's request while it is carried out.
@@ -53,7 +92,7 @@ template <class Answer>
 Task<Outcome<Answer>> Store::counted(Followed request, Task<Outcome<Answer>> task) {
   const Operation operation = request.operation;
   with_.hot_keys.note(request.name);
-  count(operation, request.name);
+  if (operation == Operation::get) count_read(request.name);
   const Instant began = with_.loop.clock().now();
   Outcome<Answer> outcome = co_await std::move(task);
   const Duration time = with_.loop.clock().now() - began;
@@ -126,6 +165,42 @@ Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
   return counted(std::move(followed), std::move(written));
 }
 
+Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadline,
+                                        TraceContext trace) {
+  const OpenSpan span = tracer_.begin(trace, "coordinate");
+  std::vector<WriteOrder> orders;
+  std::vector<KeyName> names;
+  orders.reserve(writes.size());
+  names.reserve(writes.size());
+  std::size_t bytes = 0;
+  for (Write& write : writes) {
+    orders.push_back(std::visit([](auto& each) { return order_of(std::move(each)); }, write));
+    names.push_back(orders.back().name);
+    bytes += size_of_none + orders.back().value.size();
+  }
+  const Instant began = with_.loop.clock().now();
+  Turns::Turn turn(together_, bytes);
+  const bool my_turn = co_await turn.comes(began + (deadline - began) / 2);
+  if (!my_turn) {
+    const Failure busy = local_failure(
+        {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
+    co_return ManyWritten(writes.size(), Outcome<Written>(busy));
+  }
+  std::vector<WriteResult> results = co_await writes_.write_all(
+      std::move(orders), deadline, span.context(), WritePipeline::Origin::client);
+  const Duration time = with_.loop.clock().now() - began;
+  ManyWritten outcomes;
+  outcomes.reserve(results.size());
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const auto operation =
+        std::holds_alternative<Put>(writes[i]) ? Operation::put : Operation::remove;
+    with_.hot_keys.note(names[i]);
+    count_end(operation, std::move(names[i]), time, failure_of(results[i].outcome));
+    outcomes.emplace_back(std::move(results[i].outcome));
+  }
+  co_return outcomes;
+}
+
 Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
   if (auto reply = reads_.answer_from_memory(request, load_)) co_return std::move(*reply);
   if (is_transfer_request(request.kind)) {
@@ -142,57 +217,95 @@ Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
     co_return co_await answer_repair(with_, std::move(request), deadline);
   const bool reads = request.kind == static_cast<std::uint16_t>(MessageKind::fetch);
   const Instant began = with_.loop.clock().now();
-  Task<Message> answering = answer_for_client(std::move(request), deadline);
+  Task<Message> answering = reads ? answer_fetch(std::move(request), deadline)
+                                  : answer_write_path(std::move(request), deadline);
   Message reply = co_await std::move(answering);
   with_.governor.served(reads ? Served::part_of_read : Served::part_of_write,
                         with_.loop.clock().now() - began);
   co_return reply;
 }
 
-/// What another node's client asked for.
-Task<Message> Store::answer_for_client(Message request, Instant deadline) {
-  if (request.kind == static_cast<std::uint16_t>(BundleKind::together))
-    co_return co_await answer_together(std::move(request), deadline);
-  switch (static_cast<MessageKind>(request.kind)) {
-    case MessageKind::write:
-      co_return co_await answer_write(std::move(request), deadline);
-    case MessageKind::apply:
-      co_return co_await answer_apply(std::move(request), deadline);
-    case MessageKind::fetch:
-      co_return co_await answer_fetch(std::move(request), deadline);
-    default:
-      co_return refusal();
+/// Forwarded writes or frames: a bundle of one kind, or a single message as a group of one.
+Task<Message> Store::answer_write_path(Message request, Instant deadline) {
+  const bool bundled = request.kind == static_cast<std::uint16_t>(BundleKind::together);
+  Result<std::vector<Message>> requests = std::vector<Message>();
+  if (bundled)
+    requests = unbundle(BundleKind::together, request);
+  else
+    requests->push_back(std::move(request));
+  if (!requests || requests->empty()) co_return refusal();
+  const auto kind = static_cast<MessageKind>(requests->front().kind);
+  std::vector<Message> replies;
+  if (kind == MessageKind::write)
+    replies = co_await answer_writes(std::move(*requests), bundled, deadline);
+  else if (kind == MessageKind::apply)
+    replies = co_await answer_frames(std::move(*requests), deadline);
+  if (replies.empty()) co_return refusal();
+  co_return bundled ? bundle(BundleKind::answers, replies) : std::move(replies.front());
+}
+
+/// Empty, and nothing is done, if a request does not decode.
+Task<std::vector<Message>> Store::answer_writes(std::vector<Message> requests, bool bundled,
+                                                Instant deadline) {
+  std::vector<Message> replies;
+  std::vector<WriteOrder> orders;
+  orders.reserve(requests.size());
+  for (const Message& request : requests) {
+    Result<WriteOrder> order = decode_write(request);
+    if (!order) co_return replies;
+    orders.push_back(std::move(*order));
   }
+  if (orders.size() > 1)
+    deadline -= std::min(bundle_reply_margin, (deadline - with_.loop.clock().now()) / 16);
+  OpenSpan span = tracer_.begin(orders.front().trace, "coordinate", SpanKind::server);
+  const std::vector<WriteResult> results = co_await writes_.write_all(
+      std::move(orders), deadline, span.context(), WritePipeline::Origin::peer);
+  replies.reserve(results.size());
+  for (const auto& [outcome, journey] : results) {
+    if (!outcome) span.fail();
+    const bool left = bundled && is_for_another_replica(outcome);
+    replies.push_back(left ? left_out() : encode_write_reply(outcome, journey));
+  }
+  co_return replies;
 }
 
-Task<Message> Store::answer_write(Message request, Instant deadline) {
-  Result<WriteOrder> order = decode_write(request);
-  if (!order) co_return refusal();
-  count(Operation::put, order->name);
-  OpenSpan span = tracer_.begin(order->trace, "coordinate", SpanKind::server);
-  Journey journey;
-  journey.trace = span.context();
-  const Outcome<Written> outcome =
-      co_await writes_.coordinate_for(std::move(*order), deadline, journey);
-  if (!outcome) span.fail();
-  co_return encode_write_reply(outcome, journey);
-}
-
-Task<Message> Store::answer_apply(Message request, Instant deadline) {
-  Result<ApplyOrder> order = decode_apply(request);
-  if (!order) co_return refusal();
-  OpenSpan span = tracer_.begin(order->trace, "storage", SpanKind::server);
-  Task<Result<ArcId>> admitted = admit(order->epoch, order->data_key, order->n, deadline);
-  const Result<ArcId> arc = co_await std::move(admitted);
-  const Epoch epoch = with_.metadata.view()->epoch();
-  if (!arc) co_return encode_apply_reply(arc.error(), epoch);
-  load_.write(*arc);
-  with_.governor.replicated(request.meta.size() + request.attachment_size());
-  AddressedFrame told{*arc, std::move(order->data_key), std::move(order->frame), order->epoch,
-                      deadline};
-  const Status applied = co_await with_.homes.apply(std::move(told), on_disk(order->durability));
-  if (!applied) span.fail();
-  co_return encode_apply_reply(applied, epoch, with_.clocks.local_wall());
+/// Empty, and nothing is done, if a request does not decode.
+Task<std::vector<Message>> Store::answer_frames(std::vector<Message> requests, Instant deadline) {
+  std::vector<Message> replies(requests.size());
+  std::map<std::size_t, HomeFrames> by_home;
+  std::optional<OpenSpan> span;
+  Instant wait_until = deadline;
+  std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    Result<ApplyOrder> order = decode_apply(requests[i]);
+    if (!order) co_return std::vector<Message>();
+    if (i == 0) span.emplace(tracer_.begin(order->trace, "storage", SpanKind::server));
+    Result<ArcId> arc = arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
+    // Mostly this node knows all that the sender does, and need not wait.
+    if (order->epoch > view->epoch() || view->replicas(0, order->n).writes.empty()) {
+      Task<Result<ArcId>> admitted = admit(order->epoch, order->data_key, order->n, wait_until);
+      arc = co_await std::move(admitted);
+      if (!arc) wait_until = Instant();  // the other frames do not wait again
+      view = with_.metadata.view();
+    }
+    if (!arc) {
+      replies[i] = encode_apply_reply(arc.error(), view->epoch());
+      continue;
+    }
+    load_.write(*arc);
+    with_.governor.replicated(requests[i].meta.size() + requests[i].attachment_size());
+    HomeFrames& part = by_home[with_.homes.loop_of(*arc)];
+    part.frames.push_back(
+        {*arc, std::move(order->data_key), std::move(order->frame), order->epoch, deadline});
+    part.places.push_back(i);
+    part.durability = std::max(part.durability, on_disk(order->durability));
+  }
+  std::vector<Task<void>> applying;
+  applying.reserve(by_home.size());
+  for (auto& [home, part] : by_home)
+    applying.push_back(apply_at_home(with_, std::move(part), *span, replies));
+  co_await when_all(with_.loop.clock(), std::move(applying));
+  co_return replies;
 }
 
 Task<Message> Store::answer_fetch(Message request, Instant deadline) {
@@ -226,7 +339,7 @@ Task<Message> Store::answer_kept(FetchOrder order, Instant deadline) {
   if (!key) co_return encode_fetch_reply(key.error(), view->epoch());
   const ArcId arc{view->arc_of(key->token), order.n, view->ring().arc_count()};
   if (order.epoch < view->changed_at(arc.arc)) {
-    const Error changed{ErrorCode::stale_epoch, "the arc changed since: ask at the newest epoch"};
+    const Error changed{ErrorCode::stale_epoch, "the arc has changed: retry at the latest epoch"};
     co_return encode_fetch_reply(changed, view->epoch());
   }
   Result<KeptObject> kept =
@@ -247,9 +360,10 @@ Task<Result<ArcId>> Store::admit(Epoch epoch, std::string_view data_key, unsigne
   const bool caught_up = co_await std::move(catch_up);
   if (!caught_up && epoch > missed_epoch()) missed_epoch_.store(epoch, std::memory_order_relaxed);
   if (!caught_up)
-    co_return Error{ErrorCode::stale_epoch,
-                    "the request is of epoch " + std::to_string(epoch) +
-                        ", which this node has not heard of: is it cut off from the others?"};
+    co_return Error{
+        ErrorCode::stale_epoch,
+        "the request has epoch " + std::to_string(epoch) +
+            ", which this node has not reached: check its connection to the other nodes"};
   // A bucket with another N may be news that is still on its way here.
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   if (view->replicas(0, n).writes.empty()) {

@@ -4,7 +4,7 @@
 #include "kv/coordinator.hpp"
 #include "kv/coordinator/read_path.hpp"
 #include "kv/coordinator/together.hpp"
-#include "kv/coordinator/write_path.hpp"
+#include "kv/coordinator/write_pipeline.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/flow/turns.hpp"
 #include "kv/repair/repair_collaborators.hpp"
@@ -27,9 +27,9 @@ class Store final : public Coordinator, public Together, public PeerHandler {
         transfers_(transfers),
         tracer_(tracer),
         reads_(with, tracer),
-        writes_(with, tracer),
         together_(with.loop.clock(), together_max, waiting_max),
-        load_(with.loop.clock().now()) {}
+        load_(with.loop.clock().now()),
+        writes_(with, tracer, load_) {}
 
   Task<Outcome<Found>> get(Get request, Journey* journey) override;
   Task<Outcome<Written>> put(Put request, Journey* journey) override;
@@ -52,7 +52,7 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   Followed follow(Operation operation, const KeyName& name, Journey* journey);
   template <class Answer>
   Task<Outcome<Answer>> counted(Followed request, Task<Outcome<Answer>> task);
-  void count(Operation operation, const KeyName& name);
+  void count_read(const KeyName& name);
   void count_end(Operation operation, KeyName name, Duration time,
                  const std::optional<Failure>& failure);
   template <class Answer>
@@ -61,15 +61,12 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   }
   static WriteOrder order_of(Put request);
   static WriteOrder order_of(Remove request);
-  Task<Message> answer_for_client(Message request, Instant deadline);
-  Task<Message> answer_write(Message request, Instant deadline);
-  Task<Message> answer_apply(Message request, Instant deadline);
+  Task<Message> answer_write_path(Message request, Instant deadline);
+  Task<std::vector<Message>> answer_writes(std::vector<Message> requests, bool bundled,
+                                           Instant deadline);
+  Task<std::vector<Message>> answer_frames(std::vector<Message> requests, Instant deadline);
   Task<Message> answer_fetch(Message request, Instant deadline);
   Task<Message> answer_kept(FetchOrder order, Instant deadline);
-  // store_many.cpp
-  Task<Message> answer_together(Message request, Instant deadline);
-  Task<Message> answer_writes(std::vector<Message> requests, Instant deadline);
-  Task<Message> answer_applies(std::vector<Message> requests, Instant deadline);
   Task<Result<ArcId>> admit(Epoch epoch, std::string_view data_key, unsigned n, Instant deadline);
 
   RepairCollaborators with_;
@@ -77,9 +74,9 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   Tracer& tracer_;
   Journey nobodys_;  // of requests about whose time nobody asks
   ReadPath reads_;
-  WritePath writes_;
   Turns together_;  // of writes that go together, by their bytes
   ArcLoad load_;
+  WritePipeline writes_;
   std::atomic<Epoch> missed_epoch_ = 0;
 };
 

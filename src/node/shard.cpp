@@ -301,12 +301,12 @@ Task<void> Shard::settle_regularly() {
   while (!closing_) {
     co_await settle_timer_->wait_until(loop.clock().now() + second);
     if (closing_) break;
-    co_await home.settle(parts_.transfer_lane);
+    co_await home.upkeep().settle(parts_.transfer_lane);
     // What an error leaves undone is done at the next look.
-    static_cast<void>(co_await home.finish_halving(parts_.transfer_lane));
+    static_cast<void>(co_await home.upkeep().finish_halving(parts_.transfer_lane));
     // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
     // is to have it again by now. (Busy: the mover is at it.)
-    for (const kv::ArcId arc : home.drops()) static_cast<void>(co_await receiver.drop(arc));
+    for (const kv::ArcId arc : home.state().drops()) static_cast<void>(co_await receiver.drop(arc));
   }
 }
 

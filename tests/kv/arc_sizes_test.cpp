@@ -12,7 +12,7 @@ void spread(TransferHost& host, unsigned keys, std::size_t value) {
     LocalWrite write = host.write_of(i, std::string(value, 'x'));
     write.data_key = data_key({ring::first_token(arc1.arc, arc1.arc_count()) + width / keys * i,
                                "bucket", 1, "key" + std::to_string(i)});
-    REQUIRE(host.run(host.home().coordinate(std::move(write))));
+    REQUIRE(host.run(host.home().writer().coordinate(std::move(write))));
   }
 }
 
@@ -45,7 +45,7 @@ TEST_CASE("keys that share a token do not stand for others") {
     LocalWrite write = t.a().write_of(i, std::string(100, 'x'));
     write.data_key = data_key({ring::first_token(arc1.arc, arc1.arc_count()) + 5, "bucket", 1,
                                "user/" + std::to_string(i)});
-    REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
+    REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
   }
   t.a().put(7, "v");
   const std::uint64_t exact = size_of(t, 1 << 20);

@@ -14,14 +14,16 @@ constexpr unsigned low = 1, high = second_half + 1;
 constexpr unsigned halved_bits = 3;
 
 void halve(TransferHost& host) {
-  REQUIRE(host.home().follow(halved_bits));
+  REQUIRE(host.home().gate().follow(halved_bits));
   host.halved = true;
 }
 
-void finish(TransferHost& host) { REQUIRE(host.run(host.home().finish_halving(host.lane()))); }
+void finish(TransferHost& host) {
+  REQUIRE(host.run(host.home().upkeep().finish_halving(host.lane())));
+}
 
 DotSet clock(TransferHost& host, ring::Arc which) {
-  const Result<DotSet> clock = host.run(host.home().durable_clock(arc1.half(which)));
+  const Result<DotSet> clock = host.run(host.home().streams().durable_clock(arc1.half(which)));
   REQUIRE(clock);
   return *clock;
 }
@@ -54,10 +56,11 @@ TEST_CASE("an arc that was cut is not written, read or fetched under its old nam
   halve(t.a());
   t.a().halved = false;
   CHECK(t.a().deliver(frame).error().code == ErrorCode::stale_epoch);
-  CHECK(t.a().run(t.a().home().coordinate(t.a().write_of(low, "v3"))).error().code ==
+  CHECK(t.a().run(t.a().home().writer().coordinate(t.a().write_of(low, "v3"))).error().code ==
         ErrorCode::stale_epoch);
   CHECK(t.a().run(t.a().reader().read(arc1, key_of(low))).error().code == ErrorCode::stale_epoch);
-  CHECK(t.a().run(t.a().home().durable_clock(arc1)).error().code == ErrorCode::stale_epoch);
+  CHECK(t.a().run(t.a().home().streams().durable_clock(arc1)).error().code ==
+        ErrorCode::stale_epoch);
   CHECK(t.a().pull(source_b, 1s).error().code == ErrorCode::stale_epoch);
 }
 
@@ -77,7 +80,7 @@ TEST_CASE("writes under way while an arc is cut are durable, and in the clock of
   Transfer t;
   std::vector<std::shared_ptr<const std::optional<Result<Coordinated>>>> writes;
   for (unsigned key = 0; key < 20; ++key)
-    writes.push_back(t.a().begin(t.a().home().coordinate(t.a().write_of(key, "v"))));
+    writes.push_back(t.a().begin(t.a().home().writer().coordinate(t.a().write_of(key, "v"))));
   for (int step = 0; step < 30; ++step) t.scheduler.step();
   halve(t.a());
   std::size_t acknowledged = 0;
@@ -127,13 +130,13 @@ TEST_CASE("a late request for the whole arc takes nothing from a write of the ha
   Transfer t;
   t.double_arcs();
   halve(t.a());  // which has nothing of the arc
-  const auto write = t.a().begin(t.a().home().coordinate(t.a().write_of(low, "v1")));
+  const auto write = t.a().begin(t.a().home().writer().coordinate(t.a().write_of(low, "v1")));
   LocalWrite late = t.a().write_of(low, "late");
   late.arc = arc1;
-  const auto refused = t.a().begin(t.a().home().coordinate(std::move(late)));
+  const auto refused = t.a().begin(t.a().home().writer().coordinate(std::move(late)));
   REQUIRE(kv::finish(t, write));
   CHECK(kv::finish(t, refused).error().code == ErrorCode::stale_epoch);
-  REQUIRE(t.a().home().follow(halved_bits));
+  REQUIRE(t.a().home().gate().follow(halved_bits));
   CHECK(clock(t.a(), 0).dot_count() == 1);
   t.a().put(low, "v2");
   CHECK(clock(t.a(), 0).dot_count() == 2);
@@ -150,15 +153,15 @@ TEST_CASE("a half names no write like an earlier one, whatever came late for the
     t.double_arcs();
     halve(t.a());
     halve(t.b());
-    const auto write = t.a().begin(t.a().home().coordinate(t.a().write_of(low, "v1")));
+    const auto write = t.a().begin(t.a().home().writer().coordinate(t.a().write_of(low, "v1")));
     LocalWrite late = t.a().write_of(low, "late");
     late.arc = arc1;
-    const auto refused = t.a().begin(t.a().home().coordinate(std::move(late)));
+    const auto refused = t.a().begin(t.a().home().writer().coordinate(std::move(late)));
     const auto& first = kv::finish(t, write);
     REQUIRE(first);
     kv::finish(t, refused);
     REQUIRE(t.b().deliver({key_of(low), first->frame, low}));
-    REQUIRE(t.a().home().follow(halved_bits));
+    REQUIRE(t.a().home().gate().follow(halved_bits));
     if (told) REQUIRE(pull(t.a(), source_b, 0));
     REQUIRE(t.b().deliver(t.a().put(low, "v2")));
     CHECK(t.b().values(low) == Values{"v2"});
@@ -174,7 +177,7 @@ TEST_CASE("a write to a half replaces what the whole was just getting", "[halvin
     StreamPart part;
     part.arc = arc1;
     part.frames.push_back({first.data_key, first.frame});
-    const auto merging = t.a().begin(t.a().home().merge_part(std::move(part), nullptr));
+    const auto merging = t.a().begin(t.a().home().streams().merge_part(std::move(part), nullptr));
     for (int step = 0; step < steps; ++step) t.scheduler.step();
     const bool ended = merging->has_value();
     t.double_arcs();
@@ -194,7 +197,7 @@ TEST_CASE("an arc that is cut again leaves no clock under its old name", "[halvi
   CHECK(t.a().clock().empty());
   halve(t.a());
   CHECK(clock(t.a(), 0).empty());
-  REQUIRE(t.a().home().follow(halved_bits + 1));
+  REQUIRE(t.a().home().gate().follow(halved_bits + 1));
   finish(t.a());
   // Whoever starts with it would cut it once more, over the clocks that its halves have by then.
   const auto row = t.a().db().get(clocks_table, clock_key(arc1.half(0)));
@@ -206,7 +209,7 @@ TEST_CASE("marks of a removal tell how many arcs there were, too", "[halving]") 
   Transfer t;
   fill(t.a());
   t.a().fence.writes = false;
-  REQUIRE(t.a().run(t.a().home().begin_drop(arc1)));
+  REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
   halve(t.a());
   finish(t.a());
   const auto stored = t.a().run(cut_stored_arcs(t.a().db(), t.a().lane(), halved_bits - 1));
@@ -225,9 +228,9 @@ TEST_CASE("the dot log and the marks of unsettled keys go to the halves", "[halv
   for (TransferHost* host : {&t.a(), &t.b()}) {
     const std::size_t log = host->rows(changes_table);
     halve(*host);
-    CHECK_FALSE(host->home().log_is_whole(arc1.half(1)));
+    CHECK_FALSE(host->home().state().log_is_whole(arc1.half(1)));
     finish(*host);
-    CHECK(host->home().log_is_whole(arc1.half(1)));
+    CHECK(host->home().state().log_is_whole(arc1.half(1)));
     CHECK(host->rows(changes_table) == 2 * log);
   }
   t.double_arcs();
@@ -250,7 +253,7 @@ TEST_CASE("a node that was down while the arcs were doubled cuts them when it st
   t.a().halved = true;
   CHECK(clock(t.a(), 0) == whole);
   CHECK(clock(t.a(), 1) == whole);
-  CHECK(t.a().home().log_is_whole(arc1.half(0)));
+  CHECK(t.a().home().state().log_is_whole(arc1.half(0)));
   CHECK(t.a().values(high) == Values{"v"});
   CHECK(t.a().rows(changes_table) == 2 * (few + 1));
 }
@@ -263,7 +266,7 @@ TEST_CASE("loss of power at any moment leaves arcs that are cut or whole", "[hal
     t.a().put(high, "v");
     const DotSet whole = t.a().clock();
     halve(t.a());
-    const auto rest = t.a().begin(t.a().home().finish_halving(t.a().lane()));
+    const auto rest = t.a().begin(t.a().home().upkeep().finish_halving(t.a().lane()));
     for (int step = 0; step < steps; ++step) t.scheduler.step();
     t.a().power_loss();
     t.double_arcs();

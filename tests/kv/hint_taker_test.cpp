@@ -78,7 +78,7 @@ TEST_CASE("what has come another way is not taken again, whatever the governor s
   std::vector<HintRow> rows;
   for (unsigned key = 0; key < 3; ++key) {
     const SentFrame sent = t.a().put(key, "v");
-    REQUIRE(t.b().run(t.b().home().apply({arc1, sent.data_key, sent.frame})));
+    REQUIRE(t.b().run(t.b().home().writer().apply({arc1, sent.data_key, sent.frame})));
     rows.push_back(row_for(source_b, sent));
   }
   const std::uint64_t commits = t.b().db().stats().commits;

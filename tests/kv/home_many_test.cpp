@@ -16,14 +16,20 @@ std::vector<LocalWrite> writes(const TransferHost& host, const std::vector<unsig
   return all;
 }
 
+Task<Results> coordinate_all(TransferHost& host, std::vector<LocalWrite> all) {
+  Results results(all.size(), Error{ErrorCode::closed, "it was not reported"});
+  ProgressHandler progress = [&results](std::vector<WriteProgress> reports) {
+    for (WriteProgress& report : reports) {
+      if (report.coordinated) results[report.index] = std::move(*report.coordinated);
+      if (report.status && !*report.status) results[report.index] = report.status->error();
+    }
+  };
+  co_await host.home().writer().coordinate_all(std::move(all), std::move(progress));
+  co_return results;
+}
+
 Results coordinate(TransferHost& host, std::vector<LocalWrite> all) {
-  Results told;
-  HomeStore::Announce announce([&told](Results results) { told = std::move(results); });
-  const std::vector<Status> here =
-      host.run(host.home().coordinate_all(std::move(all), std::move(announce)));
-  REQUIRE(told.size() == here.size());
-  for (std::size_t i = 0; i < here.size(); ++i) CHECK(told[i].has_value() == here[i].has_value());
-  return told;
+  return host.run(coordinate_all(host, std::move(all)));
 }
 
 std::vector<AddressedFrame> frames_of(const TransferHost& host, const std::vector<unsigned>& keys,
@@ -56,14 +62,14 @@ TEST_CASE("writes that the engine refuses as busy leave no gap in the arc's cloc
   Transfer t;
   const std::string value(256 << 10, 'v');
   std::vector<std::shared_ptr<const std::optional<Result<Coordinated>>>> single;
-  std::vector<std::shared_ptr<const std::optional<std::vector<Status>>>> batches;
+  std::vector<std::shared_ptr<const std::optional<Results>>> batches;
   for (unsigned key = 0; key < 200; key += 2) {
     std::vector<LocalWrite> two;
     for (const unsigned each : {key, key + 1}) two.push_back(t.a().write_of(each, value));
     if (together)
-      batches.push_back(t.a().begin(t.a().home().coordinate_all(std::move(two), [](Results) {})));
+      batches.push_back(t.a().begin(coordinate_all(t.a(), std::move(two))));
     else
-      single.push_back(t.a().begin(t.a().home().coordinate(std::move(two[0]))));
+      single.push_back(t.a().begin(t.a().home().writer().coordinate(std::move(two[0]))));
     t.scheduler.run_for(std::chrono::microseconds(20));
   }
   t.scheduler.run_for(std::chrono::seconds(10));
@@ -87,11 +93,55 @@ TEST_CASE("what is wrong with one write leaves the others alone", "[together]") 
   CHECK(results[0]);
   CHECK(results[1].error().code == ErrorCode::exists);
   CHECK(results[2]);
-  CHECK(results[3].error().code == ErrorCode::busy);  // the key comes twice
+  CHECK(results[3]->existed);  // the key comes twice
   CHECK(results[4].error().code == ErrorCode::stale_epoch);
   CHECK(t.a().values(1) == Values{"before"});
   CHECK(t.a().values(3).empty());
-  CHECK(t.a().clock().dot_count() == 3);
+  CHECK(t.a().clock().dot_count() == 4);
+}
+
+TEST_CASE("a second write of a key follows in the next batch, and replaces the first",
+          "[together]") {
+  Transfer t;
+  const std::uint64_t before = t.a().db().stats().commits;
+  const Results results = coordinate(
+      t.a(), {t.a().write_of(1, "first"), t.a().write_of(2, "v"), t.a().write_of(1, "second")});
+  CHECK(t.a().db().stats().commits - before == 2);
+  CHECK(t.a().values(1) == Values{"second"});
+  // It did not wait for the disk: the first was still pending.
+  CHECK(results[2]->frame.names == std::vector<Dot>{results[0]->dot, results[2]->dot});
+}
+
+TEST_CASE("a batch is bounded in stored bytes, existing siblings included", "[together]") {
+  Transfer t;
+  t.a().memtable_bytes = 32 << 20;
+  t.a().kill();
+  t.a().start();
+  const std::string large(KeyWriter::batch_bytes_max * 2 / 5, 'v');
+  std::vector<LocalWrite> small;
+  for (unsigned key = 0; key < 5; ++key) {
+    t.a().put(key, large);
+    small.push_back(t.a().write_of(key, "beside it", DotSet()));
+  }
+  const std::uint64_t before = t.a().db().stats().commits;
+  for (const Result<Coordinated>& result : coordinate(t.a(), std::move(small))) {
+    REQUIRE(result);
+    CHECK(result->siblings == 2);
+  }
+  CHECK(t.a().db().stats().commits - before == 3);
+}
+
+TEST_CASE("a write that waits for the disk does not delay the others of its group", "[together]") {
+  Transfer t;
+  fill(t.a());
+  REQUIRE(t.a().db().compact_sync());
+  t.a().power_loss();
+  t.a().start();
+  t.a().put(100, "in memory");
+  REQUIRE(t.a().reader().read_cached(arc1, key_of(1)).error().code == ErrorCode::would_block);
+  const Results results = coordinate(t.a(), writes(t.a(), {1, 100}));
+  CHECK(results[0]->existed);
+  CHECK(results[1]->dot < results[0]->dot);
 }
 
 TEST_CASE("power loss leaves all of a batch or nothing", "[together]") {
@@ -99,9 +149,7 @@ TEST_CASE("power loss leaves all of a batch or nothing", "[together]") {
     CAPTURE(steps);
     Transfer t(steps + 1);
     const std::vector<unsigned> keys{0, 1, 2, 3, 4, 5};
-    HomeStore::Announce nobody([](const Results&) {});
-    const auto under_way =
-        t.a().begin(t.a().home().coordinate_all(writes(t.a(), keys), std::move(nobody)));
+    const auto under_way = t.a().begin(coordinate_all(t.a(), writes(t.a(), keys)));
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
     const bool answered = under_way->has_value();
     t.a().power_loss();
@@ -121,7 +169,7 @@ TEST_CASE("frames that go together leave what they would have left one by one", 
   std::vector<AddressedFrame> frames = frames_of(t.a(), keys, results);
   frames[3].epoch = fence_epoch - 1;
   const std::vector<Status> applied =
-      t.b().run(t.b().home().apply_all(frames, engine::Durability::disk));
+      t.b().run(t.b().home().writer().apply_all(frames, engine::Durability::disk));
   for (const std::size_t at : {0u, 1u, 2u}) CHECK(applied[at]);
   REQUIRE_FALSE(applied[3]);
   CHECK(applied[3].error().code == ErrorCode::stale_epoch);
@@ -129,7 +177,8 @@ TEST_CASE("frames that go together leave what they would have left one by one", 
   frames[3].epoch = fence_epoch;
   // Again, as after an answer that was lost.
   for (int time = 0; time < 2; ++time)
-    for (const Status& status : t.b().run(t.b().home().apply_all(frames, engine::Durability::disk)))
+    for (const Status& status :
+         t.b().run(t.b().home().writer().apply_all(frames, engine::Durability::disk)))
       CHECK(status);
   check_equal(t.a(), t.b());
 }
@@ -140,17 +189,17 @@ TEST_CASE("a frame whose sender waits no longer is not begun", "[together]") {
   const SentFrame sent = t.a().put(1, "v1");
   const Instant now = t.b().world().loop(0).clock().now();
   AddressedFrame told{arc1, sent.data_key, sent.frame, fence_epoch, now};
-  const Status alone = t.b().run(t.b().home().apply(told));
+  const Status alone = t.b().run(t.b().home().writer().apply(told));
   REQUIRE_FALSE(alone);
   CHECK(alone.error().code == ErrorCode::timeout);
   for (const Status& each :
-       t.b().run(t.b().home().apply_all({told, told}, engine::Durability::disk))) {
+       t.b().run(t.b().home().writer().apply_all({told, told}, engine::Durability::disk))) {
     REQUIRE_FALSE(each);
     CHECK(each.error().code == ErrorCode::timeout);
   }
   CHECK(t.b().clock() == DotSet());
   told.deadline = now + std::chrono::minutes(1);
-  CHECK(t.b().run(t.b().home().apply(told)));
+  CHECK(t.b().run(t.b().home().writer().apply(told)));
   CHECK(t.b().values(1) == Values{"v1"});
 }
 
@@ -164,7 +213,7 @@ TEST_CASE("a write that nobody waits for any more is not begun", "[together]") {
     REQUIRE_FALSE(each);
     CHECK(each.error().code == ErrorCode::timeout);
   }
-  const Result<Coordinated> alone = t.a().run(t.a().home().coordinate(std::move(single)));
+  const Result<Coordinated> alone = t.a().run(t.a().home().writer().coordinate(std::move(single)));
   REQUIRE_FALSE(alone);
   CHECK(alone.error().code == ErrorCode::timeout);
   CHECK(t.a().clock() == DotSet());
@@ -180,9 +229,9 @@ TEST_CASE(
     const auto told = [](const SentFrame& sent) {
       return AddressedFrame{arc1, sent.data_key, sent.frame};
     };
-    REQUIRE(t.b().run(t.b().home().apply(told(first), engine::Durability::memory)));
-    const auto beside = t.b().begin(t.b().home().apply(told(other)));
-    const auto again = t.b().begin(t.b().home().apply(told(first)));
+    REQUIRE(t.b().run(t.b().home().writer().apply(told(first), engine::Durability::memory)));
+    const auto beside = t.b().begin(t.b().home().writer().apply(told(other)));
+    const auto again = t.b().begin(t.b().home().writer().apply(told(first)));
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
     const bool acknowledged = again->has_value() && (*again)->has_value();
     t.b().power_loss();

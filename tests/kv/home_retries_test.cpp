@@ -10,7 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 
 SentFrame write(TransferHost& host, unsigned key, LocalWrite order) {
-  const Result<Coordinated> done = host.run(host.home().coordinate(std::move(order)));
+  const Result<Coordinated> done = host.run(host.home().writer().coordinate(std::move(order)));
   REQUIRE(done);
   return {key_of(key), done->frame, key};
 }

@@ -29,7 +29,8 @@ TEST_CASE("a store names no write like one before it, though nothing is left of 
 
 TEST_CASE("a write that was lost with the power never gives its name to another", "[T3]") {
   Transfer t;
-  const Result<Coordinated> lost = t.a().run(t.a().home().coordinate(weak_write(t.a(), 0, "lost")));
+  const Result<Coordinated> lost =
+      t.a().run(t.a().home().writer().coordinate(weak_write(t.a(), 0, "lost")));
   REQUIRE(lost);
   t.b().deliver({key_of(0), lost->frame});
   t.a().power_loss();
@@ -55,22 +56,29 @@ TEST_CASE("a clock keeps what ended runs wrote, so that late frames of theirs st
   CHECK(t.a().clock().contains(removal.frame.names[0]));
 }
 
+Task<bool> ends(Task<void> task) {
+  co_await std::move(task);
+  co_return true;
+}
+
 TEST_CASE("a frame that goes out early vouches for nothing that may still be lost", "[T8]") {
   Transfer t;
   std::map<std::size_t, Coordinated> told;  // in the order in which they were begun
-  std::size_t begun = 0;
+  std::size_t begun = 0, ended = 0;
   const auto begin = [&](unsigned key) {
-    LocalWrite write = t.a().write_of(key, "v");
-    write.announce = [&told, which = begun++](Coordinated local) {
-      told[which] = std::move(local);
+    ProgressHandler progress = [&told, &ended,
+                                which = begun++](std::vector<WriteProgress> reports) {
+      if (reports[0].coordinated) told[which] = std::move(*reports[0].coordinated);
+      ended += reports[0].status.has_value();
     };
-    return t.a().begin(t.a().home().coordinate(std::move(write)));
+    auto& writer = t.a().home().writer();
+    t.a().begin(ends(writer.coordinate_all({t.a().write_of(key, "v")}, std::move(progress))));
   };
   begin(0);
   begin(1);
-  const auto last = begin(0);
+  begin(0);
   REQUIRE(t.scheduler.run_until([&] { return told.size() == 3; }, 1s));
-  REQUIRE_FALSE(last->has_value());  // none is on the disk yet
+  REQUIRE(ended == 0);  // none is on the disk yet
   const Dot first = told[0].dot, other = told[1].dot, second = told[2].dot;
   // What is pending of the same key is named, for its effect is in the frame.
   CHECK(told[2].frame.names == std::vector<Dot>{first, second});
@@ -87,7 +95,7 @@ TEST_CASE("power may go at any step of a write: its dot is never seen without it
   for (int steps = 0; steps < 40; ++steps) {
     CAPTURE(steps);
     Transfer t;
-    t.a().begin(t.a().home().coordinate(t.a().write_of(0, "v")));
+    t.a().begin(t.a().home().writer().coordinate(t.a().write_of(0, "v")));
     for (int i = 0; i < steps; ++i) t.scheduler.step();
     t.a().power_loss();
     t.a().start();
@@ -99,7 +107,7 @@ TEST_CASE("nobody is shown a change that is not durable yet, nor that it was see
   Transfer t;
   t.a().put(0, "old");
   const DotSet clock = t.a().clock();
-  const auto write = t.a().begin(t.a().home().coordinate(t.a().write_of(0, "new")));
+  const auto write = t.a().begin(t.a().home().writer().coordinate(t.a().write_of(0, "new")));
   int before = 0;
   for (; !write->has_value(); t.scheduler.run_for(10us)) {
     const LocalObject shown = t.a().read(0);
@@ -107,7 +115,7 @@ TEST_CASE("nobody is shown a change that is not durable yet, nor that it was see
     before += old;
     REQUIRE(shown.object.live.size() == 1);
     REQUIRE((shown.object.live[0].value.view() == "old") == old);
-    REQUIRE(*t.a().home().visible_clock(arc1) == shown.seen);
+    REQUIRE(*t.a().home().streams().visible_clock(arc1) == shown.seen);
   }
   CHECK(before > 0);
 }
@@ -115,7 +123,7 @@ TEST_CASE("nobody is shown a change that is not durable yet, nor that it was see
 TEST_CASE("a clock that others are told of is on the disk, also where writes need not be",
           "[T14]") {
   Transfer t;
-  REQUIRE(t.a().run(t.a().home().coordinate(weak_write(t.a(), 0, "weak"))));
+  REQUIRE(t.a().run(t.a().home().writer().coordinate(weak_write(t.a(), 0, "weak"))));
   const DotSet told = t.a().clock();
   CHECK(told.dot_count() == 1);
   t.a().power_loss();
@@ -152,7 +160,8 @@ TEST_CASE("a frame that came before with less is synced for whoever asks for the
   Transfer t;
   const SentFrame put = t.a().put(0, "v");
   HomeStore& home = t.b().home();
-  REQUIRE(t.b().run(home.apply({arc1, put.data_key, put.frame}, engine::Durability::memory)));
+  REQUIRE(
+      t.b().run(home.writer().apply({arc1, put.data_key, put.frame}, engine::Durability::memory)));
   REQUIRE(t.b().deliver(put));
   t.b().power_loss();
   t.b().start();
@@ -168,14 +177,15 @@ DotSet all_of(NodeId node, Boot boot) {
 // The write is lost with the power, its frame is not.
 TEST_CASE("a frame that was on its way when its run was sealed is let in nowhere", "[T17]") {
   Transfer t;
-  const Result<Coordinated> lost = t.a().run(t.a().home().coordinate(weak_write(t.a(), 0, "lost")));
+  const Result<Coordinated> lost =
+      t.a().run(t.a().home().writer().coordinate(weak_write(t.a(), 0, "lost")));
   REQUIRE(lost);
   t.a().power_loss();
   t.a().start();
   const std::uint64_t agreed = t.a().clock().intersection(all_of(source_a, 1)).hash();
   for (TransferHost* host : {&t.a(), &t.b(), &t.j()}) host->fence.epoch = fence_epoch + 1;
   const auto close = [&](TransferHost& host) {
-    return host.run(host.home().close_boots(arc1, all_of(source_a, 1), agreed));
+    return host.run(host.home().upkeep().close_boots(arc1, all_of(source_a, 1), agreed));
   };
   REQUIRE(close(t.b()));
   const Status late = t.j().deliver({key_of(0), lost->frame}, fence_epoch);
@@ -231,9 +241,10 @@ TEST_CASE("once its disk failed a node claims nothing that the disk did not take
   REQUIRE_FALSE(t.b().deliver(put));
   // As a hint does, or the next reader's repair. Whoever asks for less is told no lie either.
   CHECK_FALSE(t.b().deliver(put));
-  CHECK_FALSE(t.b().run(home.apply({arc1, put.data_key, put.frame}, engine::Durability::memory)));
-  CHECK_FALSE(t.b().run(home.durable_clock(arc1)));
-  const Result<DotSet> clock = home.visible_clock(arc1);
+  CHECK_FALSE(
+      t.b().run(home.writer().apply({arc1, put.data_key, put.frame}, engine::Durability::memory)));
+  CHECK_FALSE(t.b().run(home.streams().durable_clock(arc1)));
+  const Result<DotSet> clock = home.streams().visible_clock(arc1);
   CHECK((!clock || clock->empty()));
 }
 
@@ -243,14 +254,14 @@ TEST_CASE("an arc with hundreds of unsettled keys is settled, though nothing mor
   const Dot dead{{source_a, 9}, 1};
   const auto tell = [&](unsigned key, std::vector<Dot> names) {
     Frame frame{{}, DotSet{dead}, std::move(names)};
-    REQUIRE(t.b().run(t.b().home().apply({arc1, key_of(key), std::move(frame)})));
+    REQUIRE(t.b().run(t.b().home().writer().apply({arc1, key_of(key), std::move(frame)})));
   };
   for (unsigned key = 0; key < keys; ++key) tell(key, {});
-  CHECK_FALSE(t.b().home().settled(arc1));
+  CHECK_FALSE(t.b().home().state().settled(arc1));
   tell(keys, {dead});
   const std::uint64_t commits = t.b().db().stats().commits;
   for (int look = 0; look < 10; ++look) t.b().settle();
-  CHECK(t.b().home().settled(arc1));
+  CHECK(t.b().home().state().settled(arc1));
   // Each waits for the disk: one by one they would take a node that comes back half a minute.
   CHECK(t.b().db().stats().commits - commits < 10);
 }
@@ -270,10 +281,10 @@ TEST_CASE("unsettled keys with large values are settled in batches that clients 
     REQUIRE(t.b().deliver(put));
   }
   Frame frame{{}, DotSet{dead}, {dead}};
-  REQUIRE(t.b().run(t.b().home().apply({arc1, key_of(keys), std::move(frame)})));
+  REQUIRE(t.b().run(t.b().home().writer().apply({arc1, key_of(keys), std::move(frame)})));
   const std::uint64_t commits = t.b().db().stats().commits;
   for (int look = 0; look < 3; ++look) t.b().settle();
-  CHECK(t.b().home().settled(arc1));
+  CHECK(t.b().home().state().settled(arc1));
   CHECK(t.b().db().stats().commits - commits == 3);
   CHECK(t.b().values(keys - 1).front().size() == 300'000);
 }
@@ -292,11 +303,11 @@ TEST_CASE("unsettled keys with large rests are settled in batches that clients c
   }
   for (unsigned key = 0; key <= keys; ++key) {
     Frame frame{{}, dead, key < keys ? std::vector<Dot>() : dots};
-    REQUIRE(t.b().run(t.b().home().apply({arc1, key_of(key), std::move(frame)})));
+    REQUIRE(t.b().run(t.b().home().writer().apply({arc1, key_of(key), std::move(frame)})));
   }
   const std::uint64_t commits = t.b().db().stats().commits;
   for (int look = 0; look < 3; ++look) t.b().settle();
-  CHECK(t.b().home().settled(arc1));
+  CHECK(t.b().home().state().settled(arc1));
   CHECK(t.b().db().stats().commits - commits == 3);
 }
 

@@ -77,4 +77,5 @@ suites += {'kv': [
     'clock_survey_test.cpp',
     'write_quorum_test.cpp',
     'scan/resume_position_test.cpp',
+    'write_groups_test.cpp',
   ), [kv, sim]]}

@@ -20,13 +20,13 @@ SentFrame put_staying(TransferHost& host, unsigned number) {
   LocalWrite write = host.write_of(number, "stays");
   write.arc = arc1;
   write.data_key = staying(number);
-  Result<Coordinated> done = host.run(host.home().coordinate(std::move(write)));
+  Result<Coordinated> done = host.run(host.home().writer().coordinate(std::move(write)));
   REQUIRE(done);
   return {staying(number), std::move(done->frame), number};
 }
 
 DotSet clock(TransferHost& host, ArcId arc) {
-  const Result<DotSet> clock = host.run(host.home().durable_clock(arc));
+  const Result<DotSet> clock = host.run(host.home().streams().durable_clock(arc));
   REQUIRE(clock);
   return *clock;
 }
@@ -92,7 +92,7 @@ TEST_CASE("a node that was down while a bucket parted gives it its part when it 
   t.a().kill();
   t.part_bucket();
   t.a().start();
-  REQUIRE(t.a().home().follow(own_arc1.bits));
+  REQUIRE(t.a().home().gate().follow(own_arc1.bits));
   CHECK(clock(t.a(), own_arc1) == shared);
   put_staying(t.a(), 2);
   CHECK(clock(t.a(), own_arc1) == shared);
@@ -126,13 +126,13 @@ TEST_CASE("marks of unsettled keys go with their bucket", "[parting]") {
   t.b().put(2, "y");
   REQUIRE(t.b().deliver(t.a().put(1, "late")));  // its rest names what b has not seen
   t.b().settle();  // in vain: it looks again when something new has come
-  REQUIRE_FALSE(t.b().home().settled(arc1));
+  REQUIRE_FALSE(t.b().home().state().settled(arc1));
   t.part_bucket();
   REQUIRE(t.b().run(t.b().receiver().pull(order(t.b(), source_a, own_arc1))));
   for (int round = 0; round < 3; ++round) t.b().settle();
   CHECK(t.b().read(1).object.rest.empty());
-  CHECK(t.b().home().settled(own_arc1));
-  CHECK(t.b().home().settled(arc1));  // what is left there has none
+  CHECK(t.b().home().state().settled(own_arc1));
+  CHECK(t.b().home().state().settled(arc1));  // what is left there has none
 }
 
 std::size_t marks(TransferHost& host, ArcId arc) {
@@ -156,20 +156,20 @@ TEST_CASE("marks of thousands of unsettled keys follow their bucket later", "[pa
   t.b().put(1, "new");
   CHECK(marks(t.b(), arc1) == keys);  // the write waited for none
   // Until they are there nobody takes the bucket's keys for settled, nor its log for whole.
-  CHECK_FALSE(t.b().home().settled(own_arc1));
-  CHECK_FALSE(t.b().home().log_is_whole(own_arc1));
+  CHECK_FALSE(t.b().home().state().settled(own_arc1));
+  CHECK_FALSE(t.b().home().state().log_is_whole(own_arc1));
   SECTION("also if the node ends meanwhile") {
     t.b().power_loss();
     t.b().start();
-    CHECK_FALSE(t.b().home().log_is_whole(own_arc1));
+    CHECK_FALSE(t.b().home().state().log_is_whole(own_arc1));
   }
   t.b().settle();
   CHECK(marks(t.b(), arc1) == 0);
-  CHECK(t.b().home().log_is_whole(own_arc1));
+  CHECK(t.b().home().state().log_is_whole(own_arc1));
   REQUIRE(t.b().run(t.b().receiver().pull(order(t.b(), source_a, own_arc1))));
   for (int round = 0; round < 8; ++round) t.b().settle();
-  CHECK(t.b().home().settled(own_arc1));
-  CHECK(t.b().home().settled(arc1));
+  CHECK(t.b().home().state().settled(own_arc1));
+  CHECK(t.b().home().state().settled(arc1));
 }
 
 // It once said that the key's writes are counted in the arc of before, which then claimed a dot of
@@ -179,8 +179,8 @@ TEST_CASE("a request of before that comes late leaves a write under way where it
   const SentFrame late = t.a().put(1, "v1");
   t.part_bucket();
   t.a().put(1, "v2");
-  const auto writing = t.a().begin(t.a().home().coordinate(t.a().write_of(1, "v3")));
-  const Status told = t.a().run(t.a().home().apply({arc1, late.data_key, late.frame}));
+  const auto writing = t.a().begin(t.a().home().writer().coordinate(t.a().write_of(1, "v3")));
+  const Status told = t.a().run(t.a().home().writer().apply({arc1, late.data_key, late.frame}));
   REQUIRE_FALSE(told);
   CHECK(told.error().code == ErrorCode::stale_epoch);
   REQUIRE(finish(t, writing));
@@ -195,7 +195,7 @@ TEST_CASE("a node that stands in for others mints no dot twice when a bucket par
   const auto mint = [&t] {
     LocalWrite write = t.j().write_of(1, "v");
     write.elsewhere = LocalObject();
-    const Result<Coordinated> done = t.j().run(t.j().home().coordinate(std::move(write)));
+    const Result<Coordinated> done = t.j().run(t.j().home().writer().coordinate(std::move(write)));
     REQUIRE(done);
     return done->dot;
   };
@@ -213,8 +213,8 @@ TEST_CASE("a write after the parting covers what was on its way to the disk then
   StreamPart part;
   part.arc = arc1;
   part.frames.push_back({sent.data_key, sent.frame});
-  const auto merging = t.b().begin(t.b().home().merge_part(std::move(part), nullptr));
-  const auto queued = [&t] { return !t.b().home().settled(arc1); };
+  const auto merging = t.b().begin(t.b().home().streams().merge_part(std::move(part), nullptr));
+  const auto queued = [&t] { return !t.b().home().state().settled(arc1); };
   REQUIRE(t.scheduler.run_until(queued, 1min));
   REQUIRE_FALSE(merging->has_value());
   t.part_bucket();
@@ -232,12 +232,13 @@ TEST_CASE("what is being removed while a bucket parts is removed with its share"
   t.a().put(1, "v1");
   put_staying(t.a(), 2);
   t.a().fence.writes = false;
-  REQUIRE(t.a().run(t.a().home().begin_drop(arc1)));
+  REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
   t.part_bucket();
-  REQUIRE(t.a().home().follow(own_arc1.bits));
-  for (const ArcId arc : t.a().home().drops()) REQUIRE(t.a().run(t.a().receiver().drop(arc)));
+  REQUIRE(t.a().home().gate().follow(own_arc1.bits));
+  for (const ArcId arc : t.a().home().state().drops())
+    REQUIRE(t.a().run(t.a().receiver().drop(arc)));
   CHECK(t.a().rows(data_table) == 0);
-  CHECK(t.a().home().arcs().empty());
+  CHECK(t.a().home().state().stored_arcs().empty());
 }
 
 }  // namespace

@@ -73,7 +73,7 @@ TEST_CASE("a time to live begins when the value is stamped, however long its wri
   write.time = TimeSpan{clock.wall(), clock.wall(), clock.now()};
   t.scheduler.run_for(std::chrono::seconds(3));
   const WallTime begun = clock.wall();
-  REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
+  REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
   CHECK(t.a().read(0).object.live.at(0).expires >= begun + 1'000'000);
 }
 

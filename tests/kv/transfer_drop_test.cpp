@@ -32,7 +32,7 @@ TEST_CASE("an arc is removed with its clock, marks and dot log", "[transfer]") {
       REQUIRE(host->run(host->receiver().drop(arc1)));
       CHECK(all_rows(*host) == 0);
       CHECK(host->clock().empty());
-      CHECK(host->home().arcs().empty());
+      CHECK(host->home().state().stored_arcs().empty());
     }
   }
 }
@@ -44,7 +44,7 @@ TEST_CASE("an arc that may still be written to is not removed", "[transfer]") {
   REQUIRE_FALSE(dropped);
   CHECK(dropped.error().code == ErrorCode::invalid_argument);
   CHECK(t.a().values(1).size() == 1);
-  CHECK_FALSE(t.a().home().dropping(arc1));
+  CHECK_FALSE(t.a().home().state().dropping(arc1));
 }
 
 TEST_CASE("nothing is let in while an arc is being removed", "[transfer]") {
@@ -52,7 +52,7 @@ TEST_CASE("nothing is let in while an arc is being removed", "[transfer]") {
   fill(t.a(), 30);
   const SentFrame frame = t.b().put(3, "late");
   t.a().fence.writes = false;
-  REQUIRE(t.a().run(t.a().home().begin_drop(arc1)));
+  REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
   t.a().fence.writes = true;  // the node is to own the arc again, too soon
   const Status applied = t.a().deliver(frame);
   REQUIRE_FALSE(applied);
@@ -72,12 +72,12 @@ TEST_CASE("a removal that was cut off is taken up again after a restart", "[tran
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
     t.a().power_loss();
     t.a().start();
-    if (t.a().home().arcs().empty()) {
+    if (t.a().home().state().stored_arcs().empty()) {
       CHECK(all_rows(t.a()) == 0);
       continue;
     }
     // Whole, or marked and without a clock.
-    if (t.a().home().drops().empty()) CHECK(t.a().rows(data_table) == 20);
+    if (t.a().home().state().drops().empty()) CHECK(t.a().rows(data_table) == 20);
     REQUIRE(t.a().run(t.a().receiver().drop(arc1)));
     CHECK(all_rows(t.a()) == 0);
   }
@@ -89,7 +89,7 @@ TEST_CASE("an arc that comes back before its removal has ended is removed and th
   fill(t.a(), 20);
   REQUIRE(t.b().pull(source_a));
   t.a().fence.writes = false;
-  REQUIRE(t.a().run(t.a().home().begin_drop(arc1)));
+  REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
   t.a().power_loss();
   t.a().start();
   t.a().fence.writes = true;
@@ -133,7 +133,8 @@ TEST_CASE("a removal ends the transfers that read from the arc", "[transfer]") {
 TEST_CASE("a run that is not registered mints nothing", "[transfer]") {
   Transfer t;
   t.a().fence.mints = false;
-  const Result<Coordinated> refused = t.a().run(t.a().home().coordinate(t.a().write_of(1, "v")));
+  const Result<Coordinated> refused =
+      t.a().run(t.a().home().writer().coordinate(t.a().write_of(1, "v")));
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == ErrorCode::unreachable);
   REQUIRE(t.a().deliver(t.b().put(1, "v")));

@@ -42,7 +42,7 @@ TEST_CASE("a source whose disk takes no writes has failed while it cannot tell i
   Transfer t;
   fill(t.a(), 3);
   t.a().machine().disk().fail_when(no_sync);
-  t.a().begin(t.a().home().coordinate(t.a().write_of(1, "never durable")));
+  t.a().begin(t.a().home().writer().coordinate(t.a().write_of(1, "never durable")));
   t.scheduler.run_for(1s);
   const End end = pull(t);
   REQUIRE_FALSE(end.pulled);

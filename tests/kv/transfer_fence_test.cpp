@@ -14,7 +14,7 @@ TEST_CASE("the fence lets in nothing older than it, whatever waited", "[transfer
   fill(t.a(), 3);
   LocalWrite old = t.a().write_of(1, "old");
   old.epoch = fence_epoch - 1;
-  const Result<Coordinated> refused = t.a().run(t.a().home().coordinate(std::move(old)));
+  const Result<Coordinated> refused = t.a().run(t.a().home().writer().coordinate(std::move(old)));
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == ErrorCode::stale_epoch);
   const SentFrame frame = t.b().put(2, "late");
@@ -38,7 +38,7 @@ TEST_CASE("a write that waited for its key is held up by a fence that came meanw
     t.a().fence.epoch = fence_epoch - 1;
     LocalWrite write = t.a().write_of(1, "waits");
     write.epoch = fence_epoch - 1;
-    const auto done = t.a().begin(t.a().home().coordinate(std::move(write)));
+    const auto done = t.a().begin(t.a().home().writer().coordinate(std::move(write)));
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
     t.a().fence.epoch = fence_epoch;
     const Result<Pulled> pulled = t.j().pull(source_a);
@@ -82,7 +82,7 @@ TEST_CASE("a stream shows durable state only", "[transfer]") {
     Transfer t(steps + 1);
     fill(t.a(), 3);
     t.a().machine().lane_timing() = {20ms, 50ms};
-    t.a().begin(t.a().home().coordinate(t.a().write_of(1, "volatile")));
+    t.a().begin(t.a().home().writer().coordinate(t.a().write_of(1, "volatile")));
     const auto pulled = t.j().begin(t.j().receiver().pull(t.j().order(source_a, 2s)));
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
     t.a().power_loss();
@@ -104,7 +104,7 @@ TEST_CASE("a clock and the objects of its snapshot belong together", "[transfer]
     t.a().machine().lane_timing() = {1ms, 5ms};
     const auto pulled = t.j().begin(t.j().receiver().pull(t.j().order(source_a)));
     for (unsigned i = 0; i < 20; ++i) {
-      t.a().begin(t.a().home().coordinate(t.a().write_of(i % 8, "w" + std::to_string(i))));
+      t.a().begin(t.a().home().writer().coordinate(t.a().write_of(i % 8, "w" + std::to_string(i))));
       t.scheduler.run_for(300us);
     }
     REQUIRE(finish(t, pulled));

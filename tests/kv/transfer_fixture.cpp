@@ -162,19 +162,20 @@ LocalWrite TransferHost::write_of(unsigned key, std::optional<std::string> value
 }
 
 SentFrame TransferHost::put(unsigned key, std::string value, const std::optional<DotSet>& context) {
-  Result<Coordinated> done = run(home().coordinate(write_of(key, std::move(value), context)));
+  Result<Coordinated> done =
+      run(home().writer().coordinate(write_of(key, std::move(value), context)));
   if (!done) throw std::runtime_error(to_string(done.error()));
   return {key_of(key), std::move(done->frame), key};
 }
 
 SentFrame TransferHost::remove(unsigned key, const std::optional<DotSet>& context) {
-  Result<Coordinated> done = run(home().coordinate(write_of(key, std::nullopt, context)));
+  Result<Coordinated> done = run(home().writer().coordinate(write_of(key, std::nullopt, context)));
   if (!done) throw std::runtime_error(to_string(done.error()));
   return {key_of(key), std::move(done->frame), key};
 }
 
 Status TransferHost::deliver(const SentFrame& sent, Epoch epoch) {
-  return run(home().apply({arc_of(sent.key), sent.data_key, sent.frame, epoch}));
+  return run(home().writer().apply({arc_of(sent.key), sent.data_key, sent.frame, epoch}));
 }
 
 LocalObject TransferHost::read(unsigned key) {
@@ -190,7 +191,7 @@ std::vector<std::string> TransferHost::values(unsigned key) {
 }
 
 DotSet TransferHost::clock() {
-  Result<DotSet> clock = run(home().durable_clock(arc1));
+  Result<DotSet> clock = run(home().streams().durable_clock(arc1));
   if (!clock) throw std::runtime_error(to_string(clock.error()));
   return std::move(*clock);
 }
@@ -220,7 +221,8 @@ std::size_t TransferHost::rows(engine::TableId table) {
 }
 
 void TransferHost::settle() {
-  check(sim::run(scheduler_, world().life(), home().settle(lane()), std::chrono::minutes(1)));
+  check(sim::run(scheduler_, world().life(), home().upkeep().settle(lane()),
+                 std::chrono::minutes(1)));
 }
 
 Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)

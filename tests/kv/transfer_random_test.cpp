@@ -85,7 +85,7 @@ class Lives {
       CAPTURE(to_integer(node));
       TransferHost& host = t_.host(node);
       CHECK(host.clock() == seen);
-      CHECK(host.home().passed(arc1).empty());
+      CHECK(host.home().streams().passed(arc1).empty());
       for (unsigned key = 0; key < keys; ++key) {
         CAPTURE(key);
         const Object object = host.read(key).object;

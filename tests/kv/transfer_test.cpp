@@ -168,12 +168,12 @@ TEST_CASE("what changes between the look at a stretch's keys and its merge is me
   Transfer t;
   const SentFrame late = t.a().put(1, "old");
   t.a().remove(1);
-  const HomeStore::Watch watch(t.j().home(), arc1, "", "");
+  const StreamMerger::Watch watch(t.j().home().streams(), arc1, "", "");
   REQUIRE(t.j().deliver(late));  // after the keys were looked up: there were none
   StreamPart part;
   part.arc = arc1;
   part.passed = Stretch{"", "", t.a().clock()};
-  REQUIRE(t.j().run(t.j().home().merge_part(std::move(part), &watch)));
+  REQUIRE(t.j().run(t.j().home().streams().merge_part(std::move(part), &watch)));
   CHECK(t.j().values(1).empty());
   check_equal(t.a(), t.j());
 }
@@ -189,7 +189,7 @@ TEST_CASE("a replica in the middle of a stream vouches for what the stream passe
   part.arc = arc1;
   part.frames.push_back({key_of(1), {t.a().read(1).object.live, {}, {}}});
   part.passed = Stretch{"", key_of(2), t.a().clock()};
-  REQUIRE(t.j().run(t.j().home().merge_part(std::move(part), nullptr)));
+  REQUIRE(t.j().run(t.j().home().streams().merge_part(std::move(part), nullptr)));
   const auto check_read = [&] {
     const LocalObject local = t.j().read(1);
     CHECK(filled_context(local.object, local.seen).covers(t.a().clock()));
@@ -248,7 +248,7 @@ TEST_CASE("a receiver that lost power goes on where it was", "[transfer]") {
   run_until_chunk(t, source_a, 6);
   t.j().power_loss();
   t.j().start();
-  CHECK(t.j().home().passed(arc1).begun());
+  CHECK(t.j().home().streams().passed(arc1).begun());
   const unsigned before = t.a().requests[kind(TransferKind::chunk)];
   REQUIRE(t.j().pull(source_a));
   CHECK(t.a().requests[kind(TransferKind::chunk)] - before <= 4);
@@ -271,7 +271,7 @@ TEST_CASE("a receiver may lose power between any two steps", "[transfer]") {
     REQUIRE(t.j().pull(source_a));
     check_equal(t.a(), t.j());
     CHECK(t.j().values(5).empty());
-    CHECK_FALSE(t.j().home().passed(arc1).begun());
+    CHECK_FALSE(t.j().home().streams().passed(arc1).begun());
   }
 }
 
@@ -355,7 +355,7 @@ void get_a_part(Transfer& t, TransferHost& host, unsigned chunks) {
   run_until_chunk(t, source_a, t.a().requests[kind(TransferKind::chunk)] + chunks);
   host.kill();
   host.start();
-  REQUIRE(host.home().passed(arc1).begun());
+  REQUIRE(host.home().streams().passed(arc1).begun());
 }
 
 // Each was refused by the other once, because it had only a part itself: for good, if nobody else
@@ -469,7 +469,7 @@ TEST_CASE("a node that lost its clock gets the arc anew", "[transfer]") {
   engine::Batch batch;
   for (unsigned key = 10; key < 20; ++key) batch.remove(data_table, key_of(key));
   REQUIRE(t.j().db().commit_sync(std::move(batch), engine::Durability::disk));
-  REQUIRE(t.j().run(t.j().home().forget_clock(arc1)));
+  REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
   CHECK(t.j().clock().empty());
   REQUIRE(t.j().pull(source_a));
   check_equal(t.a(), t.j());
@@ -481,7 +481,7 @@ TEST_CASE("a clock that is given up in the middle of a stream makes it begin ane
   fill(t.a());
   const auto pulled = t.j().begin(t.j().receiver().pull(t.j().order(source_a)));
   run_until_chunk(t, source_a, 5);
-  REQUIRE(t.j().run(t.j().home().forget_clock(arc1)));
+  REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
   REQUIRE(finish(t, pulled));
   check_equal(t.a(), t.j());
 }

@@ -67,11 +67,11 @@ TEST_CASE("a part that is too large is refused by name, with what is allowed") {
   CHECK_FALSE(check_sizes(order, properties));
   SECTION("the value, by its bucket") {
     order.value = SharedBytes(std::string(11, 'v'));
-    CHECK(check_sizes(order, properties)->detail == "the value has 11 bytes, and may have 10");
+    CHECK(check_sizes(order, properties)->detail == "the value has 11 bytes; the limit is 10");
   }
   SECTION("the metadata") {
     order.meta += 'm';
-    CHECK(check_sizes(order, properties)->detail.starts_with("the user's metadata has 65537"));
+    CHECK(check_sizes(order, properties)->detail.starts_with("the user metadata has 65537"));
   }
   SECTION("the idempotency key") {
     order.terms.idempotency_key += 'i';
@@ -79,7 +79,7 @@ TEST_CASE("a part that is too large is refused by name, with what is allowed") {
   }
   SECTION("the time to live") {
     order.ttl_seconds = std::uint64_t{1} << 40;
-    CHECK(check_sizes(order, properties)->detail.starts_with("a value may live for up to"));
+    CHECK(check_sizes(order, properties)->detail.starts_with("the TTL may be at most"));
   }
 }
 

@@ -50,4 +50,5 @@ suites += {'node': [
     'access_workload.cpp',
     'keyed_world.cpp',
     'security_workload.cpp',
+    'write_pipeline_test.cpp',
   ), [sim_cluster, campaign, json]]}

@@ -29,14 +29,14 @@ struct BatchPath::Batch {
 Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
   const std::size_t count = operations.size();
   if (count > batch_operations_max)
-    co_return invalid_request("a batch has at most " + std::to_string(batch_operations_max) +
-                              " operations: send several");
+    co_return invalid_request("a batch may have at most " + std::to_string(batch_operations_max) +
+                              " operations: split it");
   if (count == 0) co_return Outcome<void>();
   Turns::Turn turn(turns_, count);
   const bool my_turn = co_await turn.comes(clock_.now() + turn_patience);
   if (!my_turn)
     co_return local_failure(
-        {ErrorCode::busy, "too many batches are under way on this node: try again later"});
+        {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
   const auto batch = std::make_shared<Batch>(std::move(operations), Inbox<bool>(clock_));
   open_.push_back(batch);
   for (std::size_t i = 0; i < std::min(count, workers_of_one) && workers_ < workers_max; ++i) {

@@ -12,7 +12,7 @@ namespace ouro::kv::writing {
 namespace {
 
 // The quorums of a write: of the arc's list, and while the arc moves of the other list too.
-JointQuorum quorum_of(const Placed& placed, const Asked& asked, const WriteDemands& demands) {
+JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands) {
   const auto list = [](std::span<const NodeId> nodes) {
     return std::vector<NodeId>(nodes.begin(), nodes.end());
   };
@@ -25,6 +25,15 @@ JointQuorum quorum_of(const Placed& placed, const Asked& asked, const WriteDeman
   }
   return JointQuorum(WriteQuorum(list(placed.replicas.writes), demands.w, demands.pw),
                      std::move(joint));
+}
+
+std::vector<NodeId> others(const cluster::Replicas& replicas, NodeId self) {
+  if (!has_others(replicas, self)) return {};
+  std::vector<NodeId> nodes(replicas.writes.begin(), replicas.writes.end());
+  for (const NodeId node : replicas.joint)
+    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+  std::erase(nodes, self);
+  return nodes;
 }
 
 LocalTerms local_terms(const WriteOrder& order, const cluster::BucketProperties& bucket,
@@ -48,17 +57,8 @@ Failure bad_context(const Error& error) {
 
 }  // namespace
 
-ApplyOrder apply_order(const Spreading& job) {
-  ApplyOrder order;
-  order.epoch = job.placed.view->changed_at(job.placed.arc.arc);
-  order.data_key = job.placed.data_key;
-  order.n = job.placed.arc.n;
-  order.frame = job.local.frame;
-  order.durability = job.demands.durability;
-  return order;
-}
-
-Tally::Tally(const Placed& placed, const Asked& asked, const WriteDemands& demands, NodeId self)
+Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands,
+             NodeId self)
     : quorum_(quorum_of(placed, asked, demands)),
       waited_for_(others(placed.replicas, self)),
       self_(self),
@@ -80,15 +80,18 @@ bool Tally::open() const {
   return state == WriteState::waiting || (state == WriteState::lost && stale_ && !here_);
 }
 
-std::vector<NodeId> others(const cluster::Replicas& replicas, NodeId self) {
-  std::vector<NodeId> nodes(replicas.writes.begin(), replicas.writes.end());
-  for (const NodeId node : replicas.joint)
-    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
-  std::erase(nodes, self);
-  return nodes;
+bool has_others(const cluster::Replicas& replicas, NodeId self) {
+  const auto other = [self](NodeId node) { return node != self; };
+  return std::ranges::any_of(replicas.writes, other) || std::ranges::any_of(replicas.joint, other);
 }
 
-Outcome<LocalWrite> local_write(WriteOrder& order, const Placed& placed,
+std::size_t size_of(const WriteOrder& order) {
+  return order.name.bucket.size() + order.name.key.size() + order.value.size() +
+         order.content_type.size() + order.meta.size() +
+         (order.context ? order.context->size() : 0);
+}
+
+Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
                                 const WriteDemands& demands) {
   LocalWrite write;
   write.terms = local_terms(order, *placed.bucket, demands);
@@ -104,15 +107,38 @@ Outcome<LocalWrite> local_write(WriteOrder& order, const Placed& placed,
   if (order.removes && order.terms.idempotency_key.empty()) return write;
   write.value.emplace();
   write.value->removed = order.removes;
-  write.value->content_type = std::move(order.content_type);
-  write.value->value = std::move(order.value);
-  write.value->meta = std::move(order.meta);
+  write.value->content_type = order.content_type;
+  write.value->value = order.value;
+  write.value->meta = order.meta;
   write.value->idempotency_key = order.terms.idempotency_key;
   return write;
 }
 
-bool not_let_in(const Error& error) {
-  return error.code == ErrorCode::stale_epoch || error.code == ErrorCode::unreachable;
+Failure stale_epoch(Epoch epoch, bool indeterminate) {
+  Failure failure;
+  failure.code = FailureCode::stale_epoch;
+  failure.retryable = true;
+  failure.indeterminate = indeterminate;
+  failure.detail =
+      "the cluster changed during the request (it began at epoch " + std::to_string(epoch) + "): ";
+  failure.detail += indeterminate
+                        ? "the write may still take effect; read the key, or retry the write"
+                        : "nothing was done; try again";
+  return failure;
+}
+
+Failure still_behind() {
+  Failure failure = stale_epoch(0, false);
+  failure.detail = "the coordinating node was down and has not caught up on this arc: try again";
+  return failure;
+}
+
+Failure commit_failure(const Error& error, const Placed& placed, const WriteDemands& demands) {
+  // Another replica must coordinate, or the same under a newer view.
+  if (error.code == ErrorCode::stale_epoch || error.code == ErrorCode::unreachable)
+    return stale_epoch(placed.view->epoch(), false);
+  if (error.code == ErrorCode::timeout) return too_late(0, demands.w, false);
+  return local_failure(error);
 }
 
 std::optional<Failure> lost_on_its_way(const Error& error) {

@@ -16,7 +16,7 @@ constexpr std::uint64_t ttl_seconds_max = std::uint64_t{100} * 365 * 24 * 3600;
 std::optional<Failure> check_size(std::string_view what, std::size_t size, std::uint64_t most) {
   if (size <= most) return std::nullopt;
   return invalid_request(std::string(what) + " has " + std::to_string(size) +
-                         " bytes, and may have " + std::to_string(most));
+                         " bytes; the limit is " + std::to_string(most));
 }
 
 /// As when the cluster changes: the write is begun anew at the next epoch.
@@ -24,7 +24,7 @@ Failure name_is_closed() {
   Failure failure;
   failure.code = FailureCode::stale_epoch;
   failure.retryable = true;
-  failure.detail = "the bucket is about to be configured, or its name to be forgotten: try again";
+  failure.detail = "the bucket is being reconfigured or removed: try again";
   return failure;
 }
 
@@ -45,8 +45,7 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
   }
   if (w && terms.pw && *terms.pw > *w)
     return invalid_request("pw is " + std::to_string(*terms.pw) + " and w is " +
-                           std::to_string(*w) +
-                           ", but primaries are counted among w: ask for a larger w");
+                           std::to_string(*w) + ", but pw must not exceed w: raise w or lower pw");
   demands.w = std::max(demands.w, demands.pw);
   return demands;
 }
@@ -71,14 +70,13 @@ std::optional<Failure> check_sizes(const WriteOrder& order,
   if (auto wrong = check_size("the value", order.value.size(), value_max)) return wrong;
   if (auto wrong = check_size("the content type", order.content_type.size(), content_type_size_max))
     return wrong;
-  if (auto wrong = check_size("the user's metadata", order.meta.size(), meta_size_max))
-    return wrong;
+  if (auto wrong = check_size("the user metadata", order.meta.size(), meta_size_max)) return wrong;
   if (auto wrong = check_size("the idempotency key", order.terms.idempotency_key.size(),
                               idempotency_key_size_max))
     return wrong;
   if (order.ttl_seconds.value_or(0) > ttl_seconds_max)
-    return invalid_request("a value may live for up to " + std::to_string(ttl_seconds_max) +
-                           " seconds; 0 is for ever");
+    return invalid_request("the TTL may be at most " + std::to_string(ttl_seconds_max) +
+                           " seconds; 0 means no expiry");
   return std::nullopt;
 }
 

@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration wait_without_deadline = std::chrono::seconds(10);
 constexpr Duration pressure_poll_interval = std::chrono::milliseconds(5);
+constexpr std::size_t small_group = std::size_t{256} << 10;
 constexpr unsigned pressure_high = 750;
 constexpr unsigned pressure_rejecting = 1000;
 
@@ -37,6 +38,11 @@ bool ValueThrottle::is_behind(unsigned permille) const {
   const engine::Pressure pressure = pressure_();
   return pressure.permille >= permille &&
          (pressure.reason == "memtables" || pressure.reason == "level 0");
+}
+
+bool ValueThrottle::applies_to(std::size_t bytes, std::size_t largest) const {
+  if (bytes <= small_value) return false;
+  return largest > small_value || bytes > small_group || is_behind(pressure_rejecting);
 }
 
 ByteSemaphore::Permit ValueThrottle::try_admit_read(std::size_t bytes) const {

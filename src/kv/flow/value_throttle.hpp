@@ -37,6 +37,11 @@ class ValueThrottle {
   /// until it is done. `clock` is that of the calling loop.
   Task<ByteSemaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
 
+  /// Whether a group of writes with `bytes` in all, the largest with `largest`, must pass
+  /// admit_write(). Small values in a group stay ahead of large ones, unless they are very many or
+  /// the engine would reject them.
+  bool applies_to(std::size_t bytes, std::size_t largest) const;
+
   /// A permit to keep `bytes` in memory during a read; empty if it would have to wait.
   ByteSemaphore::Permit try_admit_read(std::size_t bytes) const;
   /// The same with waiting. The permit is not granted if `deadline` came first.

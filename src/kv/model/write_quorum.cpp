@@ -19,6 +19,8 @@ bool has(const std::vector<NodeId>& nodes, NodeId node) {
 WriteQuorum::WriteQuorum(std::vector<NodeId> primaries, std::size_t required, std::size_t own)
     : required_(required), own_(own) {
   check(required >= 1 && required <= primaries.size() && own <= required);
+  check(primaries.size() <= Voters().size());
+  votes_.reserve(primaries.size());
   for (const NodeId primary : primaries) {
     check(find(primary) == nullptr);
     votes_.emplace_back();
@@ -41,7 +43,7 @@ void WriteQuorum::refuse(NodeId primary) {
 }
 
 WriteState WriteQuorum::state() const {
-  const std::vector<bool> has_vote = voted(), at_best = voted(true);
+  const Voters has_vote = voted(), at_best = voted(true);
   std::size_t sure = 0, possible = 0;
   std::size_t own = 0, own_possible = 0;
   for (std::size_t i = 0; i < votes_.size(); ++i) {
@@ -55,10 +57,7 @@ WriteState WriteQuorum::state() const {
   return reachable ? WriteState::waiting : WriteState::lost;
 }
 
-std::size_t WriteQuorum::acknowledged() const {
-  const std::vector<bool> has_vote = voted();
-  return static_cast<std::size_t>(std::count(has_vote.begin(), has_vote.end(), true));
-}
+std::size_t WriteQuorum::acknowledged() const { return voted().count(); }
 
 std::size_t WriteQuorum::primaries_acknowledged() const {
   return static_cast<std::size_t>(
@@ -75,8 +74,9 @@ WriteQuorum::Vote* WriteQuorum::find(NodeId primary) {
 /// ways that may count a vote too few, never one too many; and no answer ever lowers the count,
 /// since one more hint displaces at most one other. `at_best`: if all primaries that may still
 /// acknowledge do, which leaves the holders of their hints to others.
-std::vector<bool> WriteQuorum::voted(bool at_best) const {
-  std::vector<bool> result;
+WriteQuorum::Voters WriteQuorum::voted(bool at_best) const {
+  Voters result;
+  std::size_t index = 0;
   std::vector<NodeId> used;
   for (const Vote& vote : votes_) {
     bool has_vote = vote.own || (at_best && !vote.refused);
@@ -86,7 +86,7 @@ std::vector<bool> WriteQuorum::voted(bool at_best) const {
       used.push_back(holder);
       has_vote = true;
     }
-    result.push_back(has_vote);
+    result[index++] = has_vote;
   }
   return result;
 }

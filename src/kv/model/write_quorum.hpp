@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -18,8 +19,8 @@ enum class WriteState : std::uint8_t { waiting, met, lost };
 /// another primary counts for nothing.
 class WriteQuorum {
  public:
-  /// `primaries`: each node once. `required` votes, `own` of them by the primaries themselves:
-  /// 1 <= required <= primaries.size(), own <= required (checked).
+  /// `primaries`: at most 64, each once. `required` votes, `own` of them by the primaries
+  /// themselves: 1 <= required <= primaries.size(), own <= required (checked).
   WriteQuorum(std::vector<NodeId> primaries, std::size_t required, std::size_t own = 0);
 
   /// `primary` has it durably. Others than the primaries are ignored, and so are repetitions.
@@ -46,7 +47,8 @@ class WriteQuorum {
   };
 
   Vote* find(NodeId primary);
-  std::vector<bool> voted(bool at_best = false) const;
+  using Voters = std::bitset<64>;  // by index in votes_
+  Voters voted(bool at_best = false) const;
 
   std::vector<Vote> votes_;
   std::size_t required_;

@@ -96,7 +96,7 @@ void AntiEntropy::look_at_ring() {
   for (ring::Arc arc = 0; arc < arc_count; ++arc) {
     for (const unsigned n : families) {
       const ArcId id{arc, n, arc_count};
-      if (!parts_.home.at_home(id)) continue;
+      if (!parts_.home.state().at_home(id)) continue;
       const cluster::Replicas replicas = view->replicas(arc, n);
       // Who does not count for reads yet has not got all of the arc: the mover sees to it.
       if (std::ranges::find(replicas.reads, parts_.self) == replicas.reads.end()) continue;
@@ -164,7 +164,7 @@ Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
   CompareOrder order;
   order.arc_count = view_->ring().arc_count();
   for (const ArcId arc : arcs) {
-    Result<DotSet> clock = parts_.home.visible_clock(arc);
+    Result<DotSet> clock = parts_.home.streams().visible_clock(arc);
     if (!clock) continue;
     order.marks.push_back({arc, clock->hash()});
     sent.push_back({arc, std::move(*clock)});
@@ -193,7 +193,7 @@ void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, C
     const auto ledger = ledgers_.find(own.arc);
     if (ledger == ledgers_.end() || !reads_there(own.arc, peer)) continue;  // the ring has changed
     // What came in since is not missing.
-    const Result<DotSet> mine = parts_.home.visible_clock(own.arc);
+    const Result<DotSet> mine = parts_.home.streams().visible_clock(own.arc);
     if (!mine) continue;
     const auto theirs = different.find(own.arc);
     DotSet seen = theirs != different.end() ? std::move(theirs->second) : std::move(own.clock);
@@ -214,7 +214,7 @@ void AntiEntropy::miss(NodeId peer) {
   for (const ArcId arc : shared_.at(peer)) {
     ArcLedger& ledger = ledgers_[arc];
     const auto record = ledger.peers.find(peer);
-    const Result<DotSet> mine = parts_.home.visible_clock(arc);
+    const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
     if (record != ledger.peers.end() && mine) record->second.update(*mine, now);
   }
 }

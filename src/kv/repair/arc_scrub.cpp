@@ -125,7 +125,7 @@ std::optional<ArcId> ArcScrub::next_in_round() {
 
 /// On this loop.
 bool ArcScrub::is_first_owner(const cluster::View& view, ArcId arc) const {
-  if (arc.arc_count() != view.ring().arc_count() || !parts_.home.at_home(arc)) return false;
+  if (arc.arc_count() != view.ring().arc_count() || !parts_.home.state().at_home(arc)) return false;
   const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
   return !replicas.reads.empty() && replicas.reads.front() == parts_.self;
 }

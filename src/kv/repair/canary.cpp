@@ -25,7 +25,7 @@ std::optional<ArcScrub::Planted> ArcScrub::choose() {
     last_name_ = (last_name_ + 1) % names_max;
     const KeyName name{std::string(canary_bucket), std::to_string(last_name_)};
     const Placed placed = place(view, name);
-    if (!parts_.home.at_home(placed.arc)) continue;
+    if (!parts_.home.state().at_home(placed.arc)) continue;
     const auto reads = placed.replicas.reads;
     if (reads.size() < 2 || reads.front() != parts_.self) continue;
     Planted planted{placed.data_key, placed.arc, others(placed.arc)};
@@ -64,7 +64,7 @@ Task<Result<Coordinated>> ArcScrub::write(const Planted& planted,
     write.value.emplace();
     write.value->value = SharedBytes(std::move(*value));
   }
-  co_return co_await parts_.home.coordinate(std::move(write));
+  co_return co_await parts_.home.writer().coordinate(std::move(write));
 }
 
 // Looks at the planted key alone: clocks of a busy arc are hardly ever equal.

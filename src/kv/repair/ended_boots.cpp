@@ -42,8 +42,8 @@ Word count_hints(engine::Db& db) {
 }  // namespace
 
 Task<Word> AntiEntropy::rests_of(ArcId arc) {
-  if (parts_.home.settled(arc)) co_return std::uint64_t{0};
-  if (!parts_.home.log_is_whole(arc))
+  if (parts_.home.state().settled(arc)) co_return std::uint64_t{0};
+  if (!parts_.home.state().log_is_whole(arc))
     co_return Error{ErrorCode::busy,
                     "the markers of the arc's unsettled keys are still being written"};
   auto work = [&db = parts_.db, arc] { return hash_rests(db, arc); };
@@ -62,7 +62,7 @@ Task<Result<Agreement>> AntiEntropy::agree(DotSet boots) {
   std::vector<ArcId> arcs;
   for (const auto& [arc, owners] : owners_) arcs.push_back(arc);
   for (const ArcId arc : arcs) {
-    const Result<DotSet> clock = co_await parts_.home.durable_clock(arc);
+    const Result<DotSet> clock = co_await parts_.home.streams().durable_clock(arc);
     if (!clock) co_return clock.error();
     const Word rests = co_await rests_of(arc);
     if (!rests) co_return rests.error();
@@ -99,7 +99,7 @@ Task<bool> AntiEntropy::take_closed(const cluster::ClosedBoots& closed) {
     for (std::uint32_t half = 0; half < halves && !closing_; ++half) {
       const ArcId arc{digest.arc * halves + half, digest.n, arc_count};
       if (!owners_.contains(arc)) continue;
-      const Status taken = co_await parts_.home.close_boots(arc, boots, digest.hash);
+      const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, digest.hash);
       all = all && taken;
     }
   }

@@ -34,9 +34,9 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::st
 
 /// Those that wait to be handed over (kv/transfer/hand_over.hpp): they may hold what no owner has.
 std::vector<ArcId> AntiEntropy::left_arcs(const cluster::View& view) const {
-  std::vector<ArcId> arcs = parts_.home.arcs();
+  std::vector<ArcId> arcs = parts_.home.state().stored_arcs();
   std::erase_if(arcs, [&](ArcId arc) {
-    return arc.arc_count() != view.ring().arc_count() || parts_.home.dropping(arc) ||
+    return arc.arc_count() != view.ring().arc_count() || parts_.home.state().dropping(arc) ||
            view.replicas(arc.arc, arc.n).contains(parts_.self);
   });
   return arcs;
@@ -47,7 +47,7 @@ std::vector<ArcClock> AntiEntropy::clocks_shared_with(NodeId peer) const {
   const auto shared = shared_.find(peer);
   if (shared == shared_.end()) return clocks;
   for (const ArcId arc : shared->second)
-    if (Result<DotSet> mine = parts_.home.visible_clock(arc))
+    if (Result<DotSet> mine = parts_.home.streams().visible_clock(arc))
       clocks.push_back({arc, std::move(*mine)});
   return clocks;
 }

@@ -41,7 +41,7 @@ Task<void> AntiEntropy::keep_logs() {
   for (const ArcId arc : arcs) {
     if (closing_ || paused_) break;
     // Of an arc that was just cut in two a part of the log is still on its way.
-    if (!ledgers_.contains(arc) || !parts_.home.log_is_whole(arc)) continue;
+    if (!ledgers_.contains(arc) || !parts_.home.state().log_is_whole(arc)) continue;
     // A disk that fails says so to reads and writes; the next look tries again.
     static_cast<void>(co_await keep_log(arc));
   }
@@ -53,7 +53,7 @@ Task<void> AntiEntropy::keep_logs() {
 // buckets a while later.
 Task<Status> AntiEntropy::keep_log(ArcId arc) {
   ArcLedger& ledger = ledgers_[arc];
-  const Result<DotSet> mine = parts_.home.visible_clock(arc);
+  const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
   if (!mine) co_return mine.error();
   const DotSet kept = mine->difference(ledger.trimmed);
   const Instant now = parts_.loop.clock().now();

@@ -17,8 +17,8 @@ constexpr std::size_t writes_shown = 100;
 
 Task<Result<KeyNotes>> AntiEntropy::notes(NotesOrder order) {
   KeyNotes notes;
-  notes.last_repair = parts_.home.repaired().last(order.data_key);
-  notes.repairs_since = parts_.home.repaired().since();
+  notes.last_repair = parts_.home.state().repaired.last(order.data_key);
+  notes.repairs_since = parts_.home.state().repaired.since();
   auto work = [&db = parts_.db, order = std::move(order)] {
     return logged_writes(db, order.arc, order.data_key, {rows_read, writes_shown});
   };

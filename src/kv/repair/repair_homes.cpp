@@ -13,7 +13,7 @@ namespace {
 Task<Compared> differing_clocks(const HomeStore& store, std::vector<ClockMark> marks) {
   Compared compared;
   for (const ClockMark& mark : marks) {
-    Result<DotSet> clock = store.visible_clock(mark.arc);
+    Result<DotSet> clock = store.streams().visible_clock(mark.arc);
     if (!clock) clock = DotSet();  // an unavailable clock claims no dots
     if (clock->hash() != mark.hash) compared.different.push_back({mark.arc, std::move(*clock)});
   }
@@ -21,7 +21,7 @@ Task<Compared> differing_clocks(const HomeStore& store, std::vector<ClockMark> m
 }
 
 Task<void> forget_cached_places(HomeStore& store) {
-  store.forget_places();
+  store.committer().forget_places();
   co_return;
 }
 

@@ -47,7 +47,7 @@ RepairStatus AntiEntropy::status(bool all_arcs) const {
     arc.arc = id;
     arc.log_rows = ledger.log_rows;
     arc.log_bytes = ledger.log_bytes;
-    if (const Result<DotSet> clock = parts_.home.visible_clock(id)) {
+    if (const Result<DotSet> clock = parts_.home.streams().visible_clock(id)) {
       std::string bytes;
       clock->encode(bytes);
       arc.clock_bytes = bytes.size();
@@ -73,7 +73,7 @@ RepairStatus AntiEntropy::status(bool all_arcs) const {
       held.oldest = std::max(held.oldest, age);
     }
     status.differing_arcs += differs ? 1 : 0;
-    status.unsettled_arcs += parts_.home.settled(id) ? 0 : 1;
+    status.unsettled_arcs += parts_.home.state().settled(id) ? 0 : 1;
     status.clock_bytes += arc.clock_bytes;
     status.log_rows += arc.log_rows;
     status.log_bytes += arc.log_bytes;

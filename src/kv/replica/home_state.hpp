@@ -1,82 +1,176 @@
-// What the parts of HomeStore share: keys held in memory, changes not installed yet.
+// The in-memory state of the arcs that are at home on one event loop.
 #pragma once
 
-#include "kv/replica/home_store.hpp"
+#include "cluster/state/view.hpp"
+#include "engine/db.hpp"
+#include "kv/flow/statistics.hpp"
+#include "kv/model/dot_set.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/passed.hpp"
+#include "kv/model/stamp.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/replica/fence.hpp"
+#include "kv/replica/home_map.hpp"
+#include "kv/replica/repaired_keys.hpp"
+#include "kv/storage/local_reader.hpp"
+#include "runtime/clock.hpp"
 
-#include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace ouro::kv {
 
-constexpr std::size_t under_way_max = 32'768;
-/// Do keys of the one lie in the stretch of the other?
-inline bool overlap(ArcId a, ArcId b) {
-  const auto bits = std::min(a.bits, b.bits);
-  return a.arc >> (a.bits - bits) == b.arc >> (b.bits - bits);
-}
+/// What the parts of a HomeStore borrow.
+struct HomeParts {
+  engine::Db& db;
+  LocalReader& reader;
+  Clock& clock;
+  Actor self;            ///< This node in this run.
+  std::size_t loop = 0;  ///< The arcs that `map` gives to it are at home here.
+  HomeMap map = {};
+  const Fence* fence = nullptr;                 ///< Null: nothing is ever fenced.
+  Statistics* statistics = nullptr;             ///< Null: nobody counts.
+  const cluster::Metadata* metadata = nullptr;  ///< Tells the buckets; null: all are default.
+};
 
-inline std::size_t bytes_of(const Object& object) {
-  std::size_t bytes = 0;
-  for (const Sibling& sibling : object.live) bytes += size_of(sibling);
-  return bytes;
-}
+/// Arc clocks, the keys with changes in progress, and stamps. It is ahead of the disk by the
+/// changes that are queued, and does no I/O. Only the parts of its HomeStore change it.
+struct HomeState {
+  static constexpr std::size_t under_way_max = 32'768;
 
-/// Of one key: the same values, and the same known to be dead.
-inline bool same(const Object& a, const Object& b) {
-  const auto alike = [](const Sibling& x, const Sibling& y) {
-    return x.dot == y.dot && x.removed == y.removed;
+  /// The keys of a range that changed while it was watched.
+  struct ChangedKeys {
+    Stretch stretch;  ///< Without a clock.
+    std::set<std::string> keys;
+
+    void note(const std::string& key) {
+      if (stretch.contains(key)) keys.insert(key);
+    }
   };
-  return a.rest == b.rest && std::ranges::equal(a.live, b.live, alike);
-}
+  struct ArcState {
+    DotSet seen;                ///< Of all changes queued so far, durable or not.
+    DotSet durable;             ///< Of those that are as durable as they asked to be.
+    std::uint64_t lives = 0;    ///< How often the clock was given up.
+    std::uint64_t counter = 0;  ///< Of the last dot minted here in this run.
+    /// The last dots minted here and the hashes of their keys: known not to belong to any key with
+    /// another hash.
+    std::deque<std::pair<Dot, std::uint64_t>> recent;
+    bool unsettled = false;   ///< Some key of the arc may have a rest.
+    bool new_rest = false;    ///< One has got a rest since settle() began to look.
+    bool grown = false;       ///< `seen` grew since the last settle().
+    Passed passed;            ///< Of all changes queued so far; part of every key's rest.
+    std::size_t pending = 0;  ///< Changes queued and not yet durable.
+    std::size_t parts = 0;    ///< Those of them that may change more than one key.
+    bool heir = false;        ///< One of `parts` is what was under way when the bucket parted.
+    bool synced = true;       ///< All that was queued is on the disk once nothing is pending.
+    std::uint64_t last = 0;   ///< The number of its last commit.
+    bool clock_row = false;   ///< There is one on the disk, or on the way there.
+    bool stream_row = false;  ///< Readers were told to look for one.
+    bool dropping = false;
+    bool halved = false;        ///< A husk: its halves have all that it had.
+    unsigned parted = 0;        ///< The youngest family that has taken its part with it.
+    unsigned marks_parted = 0;  ///< The same, and the marks of its keys.
+    Epoch looked_at = 0;        ///< The arc's change at which that was looked at last.
+    std::uint64_t drops = 0;    ///< That have ended.
+    ChangedKeys* watch = nullptr;
+  };
+  struct KeyState {
+    ArcId arc;
+    Object object;  ///< Its rest is without what `passed` says.
+    bool loaded = false;
+    bool unsettled = false;  ///< The index names it.
+    std::size_t users = 0;
+    std::uint64_t batch = 0;      ///< The last of KeyWriter's batches that had the key.
+    std::size_t pending = 0;      ///< Changes queued and not yet durable.
+    std::vector<Dot> on_its_way;  ///< What the clock learns by them.
+  };
+  using Keys = std::map<std::string, KeyState>;
+  struct Draft;
+  struct Changed;
+  class Changes;
+  class Hold;
+  class UnderWay;
 
-/// Does the frame bring what this replica had missed? One that names no write is the state that a
-/// read has found.
-inline bool repairs(const AddressedFrame& told, const Object& before, const Object& after) {
-  return (told.late || told.frame.names.empty()) && !same(before, after);
-}
+  explicit HomeState(HomeParts borrowed);
 
-inline std::string named(ArcId arc) {
-  const bool own = arc.parent() != arc;
-  return "arc " + std::to_string(arc.arc) + (own ? " (family " : " (n = ") + std::to_string(arc.n) +
-         ")";
-}
+  bool at_home(ArcId arc) const;
+  bool dropping(ArcId arc) const;
+  /// The arcs of which a removal has begun and not ended, perhaps in an earlier run.
+  std::vector<ArcId> drops() const;
+  /// The arcs at home here of which this node has anything.
+  std::vector<ArcId> stored_arcs() const;
+  /// False while keys of the arc may have a rest, or a stream has passed over something.
+  bool settled(ArcId arc) const;
+  /// False while a part of the arc's dot log and marks is still with an arc that was cut, or marks
+  /// are with the family that it has parted from (or are here and belong to one that parted).
+  bool log_is_whole(ArcId arc) const;
+  /// False while the arc waits for the dot log and marks of an arc that was cut.
+  bool cut_is_done(ArcId arc) const;
+  /// True while the arc has marks of keys whose bucket has parted from it.
+  bool owes_marks(ArcId arc) const;
+  /// Where the key is counted, if its bucket has taken its part of the arc's clock with it.
+  std::optional<ArcId> parted_from(ArcId arc, std::string_view data_key) const;
+  cluster::Conflicts conflicts_of(std::string_view data_key) const;
 
-inline Error being_dropped(ArcId arc) {
-  return {ErrorCode::busy, named(arc) + " is being removed from this node: try again later"};
-}
+  /// Makes a key's rest complete, and returns what to take out of it again before it is stored.
+  static DotSet fold_passed(const ArcState& arc, const std::string& key, Object& object);
+  /// Removes the recent dots of other keys from `dots`.
+  static DotSet without_others(const ArcState& arc, const std::string& key, DotSet dots);
+  static void note_minted(ArcState& arc, Dot dot, const std::string& key);
+  /// Takes away what replaced_attempts() names (kv/model/retries.hpp); the dot of that, if there
+  /// was any.
+  std::optional<Dot> remove_replaced(ArcState& arc, const std::string& key, Object& object,
+                                     DotSet& seen);
 
-inline Error counted_elsewhere() {
-  return {ErrorCode::stale_epoch, "the key's bucket has other replicas now: ask again"};
-}
+  /// Counts the values that a merge discarded.
+  void count(const std::string& data_key, const Object& before, const Object& after,
+             const Change& change) const;
+  bool counts_losers(std::string_view data_key) const;
+  /// Counts a rejection because of under_way_max, and returns its error.
+  Error too_busy() const;
 
-inline Error begun_too_late() {
-  return {ErrorCode::timeout, "the write's turn came when nobody waited for it any more"};
-}
+  /// Tells readers to look for the arc's stream row, before it is written.
+  void expect_stream_row(ArcState& arc);
+  /// The reverse, after a change that may have removed the row is durable.
+  void release_stream_row(ArcState& arc);
 
-/// Of a write whose key could not be read: it was not begun, which error io would leave open.
-inline Error not_begun(Error error) {
-  if (error.code == ErrorCode::io) error.code = ErrorCode::corruption;
-  return error;
-}
+  const HomeParts parts;
+  HybridClock stamps;
+  Stamp reserved;  ///< On the disk: a later run begins behind it, whatever its wall clock says.
+  std::map<ArcId, ArcState> arcs;
+  unsigned bits = 0;           ///< The ring has 2^bits arcs, as far as this loop has heard.
+  bool uncut = false;          ///< Some arcs are coarser still: the engine did not take them in.
+  std::uint64_t partings = 0;  ///< Grows when a bucket takes its part of a clock with it.
+  std::vector<ArcId> halved;   ///< Whose log and marks are still to be given to their halves.
+  std::set<ArcId> alone;       ///< Arcs whose other N must wait.
+  Keys keys;                   ///< Keys with work under way.
+  RepairedKeys repaired;
+  std::size_t under_way = 0;
+  std::uint64_t commits = 0;         ///< Queued so far; numbers them.
+  std::uint64_t synced_commits = 0;  ///< So many are certainly on the disk.
+};
 
-/// After a commit that failed, for then the engine has failed for good: what it did not take was
-/// not seen, whoever asks from now on.
-template <class ArcState>
-void fall_back(ArcState& arc) {
-  arc.seen = arc.durable;
-  arc.synced = false;
-}
-
-/// Some of the arc's keys that have a rest, after `last`; from the first on if that is empty.
-/// Blocking.
-using DataKeys = std::vector<std::string>;
-Result<DataKeys> unsettled_keys(engine::Db& db, ArcId arc, const std::string& last = {});
+/// Whether keys of one arc lie in the token range of the other.
+bool overlap(ArcId a, ArcId b);
+std::size_t bytes_of(const Object& object);
+std::size_t bytes_of(const Frame& frame);
+/// Of one key: the same values, and the same known to be dead.
+bool same(const Object& a, const Object& b);
+/// For messages.
+std::string named(ArcId arc);
+Error being_dropped(ArcId arc);
 
 /// What one change of one key leaves behind, not installed yet.
-struct HomeStore::Draft {
+struct HomeState::Draft {
   Object object;
   DotSet seen;
   std::vector<Dot> learned;
@@ -84,7 +178,7 @@ struct HomeStore::Draft {
 };
 
 /// A change of one key as a part of a batch.
-struct HomeStore::Changed {
+struct HomeState::Changed {
   ArcId arc;
   Keys::iterator key;
   Draft draft;
@@ -94,18 +188,14 @@ struct HomeStore::Changed {
 
 /// What becomes one batch of the engine: changes of different keys, each over the clock that those
 /// before it leave behind.
-class HomeStore::Changes {
+class HomeState::Changes {
  public:
-  explicit Changes(HomeStore& store) : store_(&store), partings_(store.partings_) {}
-
-  /// Has a bucket parted from others since the first of them was decided? It may have taken its
-  /// part of a clock without it.
-  bool outdated() const { return store_->partings_ != partings_; }
+  explicit Changes(HomeState& home) : home_(&home) {}
 
   /// The arc's clock after all of them.
   const DotSet& seen(ArcId arc) const {
     const std::size_t last = behind_last(arc);
-    return last > 0 ? all_[last - 1].draft.seen : store_->arcs_[arc].seen;
+    return last > 0 ? all_[last - 1].draft.seen : home_->arcs[arc].seen;
   }
   /// `draft.seen` goes on from seen().
   void add(ArcId arc, Keys::iterator key, Draft draft) {
@@ -119,71 +209,71 @@ class HomeStore::Changes {
   void add(ArcId arc, Keys::iterator key, Object object) {
     const std::size_t last = behind_last(arc);
     Draft draft{std::move(object), {}, {}};
-    draft.seen = last > 0 ? std::move(all_[last - 1].draft.seen) : store_->arcs_[arc].seen;
+    draft.seen = last > 0 ? std::move(all_[last - 1].draft.seen) : home_->arcs[arc].seen;
     add(arc, key, std::move(draft));
   }
   /// The engine refused the batch, and nothing was awaited since it was decided. No reader saw
   /// its dots, so they are minted again: unused, they would stay gaps in every replica's clock.
   void return_dots() {
     for (auto change = all_.rbegin(); change != all_.rend(); ++change) {
-      ArcState& arc = store_->arcs_[change->arc];
+      ArcState& arc = home_->arcs[change->arc];
       const std::optional<Dot>& dot = change->draft.minted;
       if (!dot || dot->counter != arc.counter) continue;
       --arc.counter;
       if (!arc.recent.empty() && arc.recent.back().first == *dot) arc.recent.pop_back();
     }
   }
+  void reserve(std::size_t count) { all_.reserve(count); }
   bool empty() const { return all_.empty(); }
   std::vector<Changed>& all() { return all_; }
   const std::vector<Changed>& all() const { return all_; }
 
  private:
-  /// One behind the arc's last change, 0 if it has none. (Mostly there is one change. Where there
-  /// are hundreds they are of one arc, see settle_held(), and the last is found at once.)
+  /// One behind the arc's last change, 0 if it has none. (A group of writes has at most 128.
+  /// Where there are more they are of one arc, and the last is found at once.)
   std::size_t behind_last(ArcId arc) const {
     std::size_t at = all_.size();
     while (at > 0 && all_[at - 1].arc != arc) --at;
     return at;
   }
 
-  HomeStore* store_;
-  std::uint64_t partings_;
+  HomeState* home_;
   std::vector<Changed> all_;
 };
 
 /// Keeps a key's state in memory while a change of it is under way. Its arc is not set here but by
 /// load_key(), once it is known to be one: another change of the key may know better.
-class HomeStore::Hold {
+class HomeState::Hold {
  public:
-  Hold(HomeStore& store, std::string key)
-      : store_(store), key_(store.keys_.try_emplace(std::move(key)).first) {
+  Hold(HomeState& home, std::string key)
+      : home_(home), key_(home.keys.try_emplace(std::move(key)).first) {
     ++key_->second.users;
   }
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
   ~Hold() {
-    if (--key_->second.users == 0) store_.keys_.erase(key_);
+    if (--key_->second.users == 0) home_.keys.erase(key_);
   }
   Keys::iterator key() const { return key_; }
 
  private:
-  HomeStore& store_;
+  HomeState& home_;
   Keys::iterator key_;
 };
 
 /// Counts a request among those under way, which are bounded. The keys of streams are not: a chunk
 /// has a bound of its own.
-class HomeStore::UnderWay {
+class HomeState::UnderWay {
  public:
-  explicit UnderWay(HomeStore& store, std::size_t count = 1) : store_(store), count_(count) {
-    store_.under_way_ += count_;
+  explicit UnderWay(HomeState& home, std::size_t count = 1) : home_(home), count_(count) {
+    home_.under_way += count_;
   }
   UnderWay(const UnderWay&) = delete;
   UnderWay& operator=(const UnderWay&) = delete;
-  ~UnderWay() { store_.under_way_ -= count_; }
+  ~UnderWay() { home_.under_way -= count_; }
 
  private:
-  HomeStore& store_;
+  HomeState& home_;
   std::size_t count_;
 };
 

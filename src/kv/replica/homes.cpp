@@ -1,7 +1,7 @@
 #include "kv/replica/homes.hpp"
 #include "kv/flow/value_throttle.hpp"
 
-#include <memory>
+#include <algorithm>
 #include <span>
 
 namespace ouro::kv {
@@ -11,20 +11,21 @@ std::size_t written_bytes(const LocalWrite& write) {
   return write.value && !write.elsewhere ? size_of(*write.value) : 0;
 }
 
-std::size_t written_bytes(const AddressedFrame& told) {
-  std::size_t bytes = 0;
-  for (const Sibling& sibling : told.frame.live) bytes += size_of(sibling);
-  return bytes;
-}
+std::size_t written_bytes(const AddressedFrame& told) { return bytes_of(told.frame); }
 
 /// What ValueThrottle needs to know of writes that are committed together.
 struct WriteDemand {
   template <class Write>
   explicit WriteDemand(std::span<const Write> writes) : deadline(writes.front().deadline) {
-    for (const Write& write : writes) bytes += written_bytes(write);
+    for (const Write& write : writes) {
+      const std::size_t size = written_bytes(write);
+      bytes += size;
+      largest = std::max(largest, size);
+    }
   }
 
   std::size_t bytes = 0;
+  std::size_t largest = 0;
   Instant deadline;
 };
 
@@ -37,35 +38,24 @@ Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write)
 
 template <class T>
 Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
-  if (home.throttle == nullptr || demand.bytes <= ValueThrottle::small_value) return write;
+  if (home.throttle == nullptr || !home.throttle->applies_to(demand.bytes, demand.largest))
+    return write;
   return write_when_admitted(home, demand, std::move(write));
 }
 
 }  // namespace
 
-// What a home loop tells is heard on this one, before the result: both are posted here.
-template <class Told>
-UniqueFunction<void(Told)> Homes::heard_here(UniqueFunction<void(Told)> announce) {
-  const auto hear = std::make_shared<UniqueFunction<void(Told)>>(std::move(announce));
-  return [hear, here = homes_.at(here_).loop->executor()](Told told) {
-    asio::post(here, [hear, told = std::move(told)]() mutable { (*hear)(std::move(told)); });
-  };
-}
-
 Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
   const ArcId arc = write.arc;
-  if (write.announce && map_.loop_of(arc) != here_)
-    write.announce = heard_here(std::move(write.announce));
   const WriteDemand demand(std::span<const LocalWrite>(&write, 1));
-  return at_home(arc, throttled(home(arc), demand, home(arc).store->coordinate(std::move(write))));
+  return at_home(
+      arc, throttled(home(arc), demand, home(arc).store->writer().coordinate(std::move(write))));
 }
 
-Task<std::vector<Status>> Homes::coordinate_all(std::vector<LocalWrite> writes,
-                                                HomeStore::Announce announce) {
+Task<void> Homes::coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress) {
   const ArcId arc = writes.front().arc;
-  if (map_.loop_of(arc) != here_) announce = heard_here(std::move(announce));
   const WriteDemand demand{std::span<const LocalWrite>(writes)};
-  auto task = home(arc).store->coordinate_all(std::move(writes), std::move(announce));
+  auto task = home(arc).store->writer().coordinate_all(std::move(writes), std::move(progress));
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
@@ -73,19 +63,19 @@ Task<std::vector<Status>> Homes::apply_all(std::vector<AddressedFrame> frames,
                                            engine::Durability durability) {
   const ArcId arc = frames.front().arc;
   const WriteDemand demand{std::span<const AddressedFrame>(frames)};
-  auto task = home(arc).store->apply_all(std::move(frames), durability);
+  auto task = home(arc).store->writer().apply_all(std::move(frames), durability);
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
 Task<Status> Homes::sync(std::vector<ArcId> arcs) {
   const ArcId arc = arcs.front();
-  return at_home(arc, home(arc).store->sync(std::move(arcs)));
+  return at_home(arc, home(arc).store->committer().sync(std::move(arcs)));
 }
 
 Task<Status> Homes::apply(AddressedFrame told, engine::Durability durability) {
   const ArcId arc = told.arc;
   const WriteDemand demand(std::span<const AddressedFrame>(&told, 1));
-  auto task = home(arc).store->apply(std::move(told), durability);
+  auto task = home(arc).store->writer().apply(std::move(told), durability);
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
@@ -100,14 +90,16 @@ bool Homes::unconfirmed(ArcId arc) const {
 }
 
 Task<Status> Homes::expire(ArcId arc, std::string data_key, WallTime now) {
-  return at_home(arc, home(arc).store->expire(arc, std::move(data_key), now));
+  return at_home(arc, home(arc).store->writer().expire(arc, std::move(data_key), now));
 }
 
 Task<Status> Homes::forget_clock(ArcId arc) {
-  return at_home(arc, home(arc).store->forget_clock(arc));
+  return at_home(arc, home(arc).store->streams().forget_clock(arc));
 }
 
-Task<std::vector<ArcId>> Homes::list(const HomeStore& store) { co_return store.arcs(); }
+Task<std::vector<ArcId>> Homes::list(const HomeStore& store) {
+  co_return store.state().stored_arcs();
+}
 
 Task<std::vector<ArcId>> Homes::arcs() {
   std::vector<ArcId> all;
@@ -120,7 +112,7 @@ Task<std::vector<ArcId>> Homes::arcs() {
 }
 
 Task<void> Homes::tell(HomeStore& store, unsigned bits) {
-  static_cast<void>(store.follow(bits));  // what was not cut yet is cut by whoever needs it
+  static_cast<void>(store.gate().follow(bits));  // what was not cut yet is cut by whoever needs it
   co_return;
 }
 
@@ -132,11 +124,11 @@ Task<void> Homes::follow(unsigned bits) {
 }
 
 Task<Result<DotSet>> Homes::durable_clock(ArcId arc) {
-  return at_home(arc, home(arc).store->durable_clock(arc));
+  return at_home(arc, home(arc).store->streams().durable_clock(arc));
 }
 
 Task<Result<DotSet>> Homes::look(const HomeStore& store, ArcId arc) {
-  co_return store.visible_clock(arc);
+  co_return store.streams().visible_clock(arc);
 }
 
 Task<Result<DotSet>> Homes::visible_clock(ArcId arc) {

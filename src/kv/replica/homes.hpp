@@ -32,12 +32,11 @@ class Homes {
   Homes(std::vector<Home> homes, HomeMap map, std::size_t here)
       : homes_(std::move(homes)), map_(map), here_(here) {}
 
-  // What HomeStore says, carried out at home.
+  // The operations of KeyWriter and the other parts of a HomeStore, on their home loop.
   Task<Result<Coordinated>> coordinate(LocalWrite write);
   Task<Status> apply(AddressedFrame told, engine::Durability durability = engine::Durability::disk);
-  // Of arcs that have one home, the same loop_of() each. At least one.
-  Task<std::vector<Status>> coordinate_all(std::vector<LocalWrite> writes,
-                                           HomeStore::Announce announce);
+  // Of arcs that have one home, the same loop_of() each. At least one. `progress` is called there.
+  Task<void> coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress);
   Task<std::vector<Status>> apply_all(std::vector<AddressedFrame> frames,
                                       engine::Durability durability);
   Task<Status> sync(std::vector<ArcId> arcs);
@@ -53,9 +52,10 @@ class Homes {
   Task<std::vector<ArcId>> arcs();
   /// The ring has 2^bits arcs: tells all loops.
   Task<void> follow(unsigned bits);
-  /// HomeStore::durable_clock(): all that it tells is on the disk, which it may wait for.
+  /// StreamMerger::durable_clock(): all that it tells is on the disk, which it may wait for.
   Task<Result<DotSet>> durable_clock(ArcId arc);
-  /// HomeStore::visible_clock(): at once, but what asked for less than the disk may not be there.
+  /// StreamMerger::visible_clock(): at once, but what asked for less than the disk may not be
+  /// there.
   Task<Result<DotSet>> visible_clock(ArcId arc);
 
   const Home& home(std::size_t loop) const { return homes_[loop]; }
@@ -72,8 +72,6 @@ class Homes {
   }
 
  private:
-  template <class Told>
-  UniqueFunction<void(Told)> heard_here(UniqueFunction<void(Told)> announce);
   static Task<Result<DotSet>> look(const HomeStore& store, ArcId arc);
   static Task<std::vector<ArcId>> list(const HomeStore& store);
 

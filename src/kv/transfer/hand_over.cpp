@@ -67,7 +67,7 @@ Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
 Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
                        ArcId arc) {
   const cluster::Replicas owners = view->replicas(arc.arc, arc.n);
-  if (owners.reads.empty() || home.dropping(arc)) co_return Status();
+  if (owners.reads.empty() || home.state().dropping(arc)) co_return Status();
   Status taken = Error{ErrorCode::unreachable, "no owner of the arc can be reached"};
   PullOrder order;
   order.arc = arc;

@@ -11,11 +11,11 @@ namespace ouro::kv {
 Task<Status> TransferReceiver::drop(ArcId arc) {
   const Exclusive exclusive(*this, arc);
   if (const Status alone = exclusive.status(); !alone) co_return alone;
-  const Status begun = co_await parts_.home.begin_drop(arc);
+  const Status begun = co_await parts_.home.streams().begin_drop(arc);
   if (!begun) co_return begun;
   const Status cleared = co_await clear_arc(arc);
   if (!cleared) co_return cleared;
-  co_return co_await parts_.home.finish_drop(arc);
+  co_return co_await parts_.home.streams().finish_drop(arc);
 }
 
 Task<Status> TransferReceiver::clear_arc(ArcId arc) {
@@ -32,7 +32,7 @@ Task<Status> TransferReceiver::clear_arc(ArcId arc) {
 
 // Only objects lie beside those of other N.
 Task<Status> TransferReceiver::clear_objects(ArcId arc) {
-  const HomeStore::Alone alone(parts_.home, arc);
+  const StreamMerger::Alone alone(parts_.home.streams(), arc);
   engine::Range objects = arc_range(arc);
   const Status nameless = co_await clear_names(arc, objects);
   if (!nameless) co_return nameless;
@@ -54,7 +54,8 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
       bytes += key.size();
       if (std::string row = name_row(key); !row.empty()) names.push_back(std::move(row));
     }
-    const Status removed = co_await parts_.home.remove_rows(arc, names_table, std::move(names));
+    const Status removed =
+        co_await parts_.home.streams().remove_rows(arc, names_table, std::move(names));
     if (!removed || last) co_return removed;
     start = std::move(found->end);
     co_await parts_.governor.admit(bytes);
@@ -84,7 +85,8 @@ Task<Status> TransferReceiver::clear(ArcId arc, engine::TableId table, engine::R
     }
     std::size_t bytes = 0;
     for (const std::string& key : found->keys) bytes += key.size();
-    const Status removed = co_await parts_.home.remove_rows(arc, table, std::move(found->keys));
+    const Status removed =
+        co_await parts_.home.streams().remove_rows(arc, table, std::move(found->keys));
     if (!removed || last) co_return removed;
     start = std::move(found->end);
     co_await parts_.governor.admit(bytes);

@@ -135,10 +135,10 @@ Status TransferReceiver::Exclusive::status() const {
 Task<Result<Pulled>> TransferReceiver::pull(PullOrder order, bool* source_failed) {
   const Exclusive exclusive(*this, order.arc);
   if (const Status alone = exclusive.status(); !alone) co_return alone.error();
-  if (parts_.home.dropping(order.arc)) {  // it came back before its removal had ended
+  if (parts_.home.state().dropping(order.arc)) {  // it came back before its removal had ended
     const Status cleared = co_await clear_arc(order.arc);
     if (!cleared) co_return cleared.error();
-    const Status finished = co_await parts_.home.finish_drop(order.arc);
+    const Status finished = co_await parts_.home.streams().finish_drop(order.arc);
     if (!finished) co_return finished.error();
   }
   Pull pull{std::move(order), {}, 0, parts_.clock.now()};
@@ -177,10 +177,10 @@ Task<Status> TransferReceiver::attempt(Pull& pull) {
   // they replaced. Differences would skip those dots, so every source must stream.
   bool full = pull.order.with_rests && pull.order.may_stream;
   for (unsigned round = 0; round < rounds_max; ++round) {
-    Result<DotSet> mine = co_await parts_.home.durable_clock(arc);
+    Result<DotSet> mine = co_await parts_.home.streams().durable_clock(arc);
     if (!mine) co_return mine.error();
     pull.pulled.clock = *mine;
-    const bool streaming = parts_.home.passed(arc).begun();
+    const bool streaming = parts_.home.streams().passed(arc).begun();
     if (!streaming && !pull.order.with_rests && mine->covers(pull.pulled.fence_clock))
       co_return Status();
     full = full || streaming || mine->empty();
@@ -215,7 +215,7 @@ Task<Status> TransferReceiver::run_round(Pull& pull, bool full, DotSet mine, boo
 Task<Status> TransferReceiver::stream(Pull& pull, DotSet clock) {
   const ArcId arc = pull.order.arc;
   const engine::Range range = arc_range(arc);
-  std::string start = parts_.home.passed(arc).next();
+  std::string start = parts_.home.streams().passed(arc).next();
   do {
     Result<Chunk> chunk = co_await fetch(pull, start);
     if (!chunk) co_return chunk.error();
@@ -262,7 +262,7 @@ Task<Status> TransferReceiver::take_chunk(Pull& pull, std::string start, Chunk c
 Task<Status> TransferReceiver::take_piece(Pull& pull, const std::vector<KeyFrame>& frames,
                                           Stretch& piece) {
   const ArcId arc = pull.order.arc;
-  const HomeStore::Watch watch(parts_.home, arc, piece.start, piece.end);
+  const StreamMerger::Watch watch(parts_.home.streams(), arc, piece.start, piece.end);
   auto work = [at = latest(arc), start = piece.start, end = piece.end, limits = parts_.limits] {
     return keys_between(at, start, end, limits);
   };
@@ -279,21 +279,21 @@ Task<Status> TransferReceiver::take_piece(Pull& pull, const std::vector<KeyFrame
                        [&piece](const KeyFrame& frame) { return piece.contains(frame.data_key); });
   part.passed = piece;
   part.local_keys = std::move(found->keys);
-  co_return co_await parts_.home.merge_part(std::move(part), &watch);
+  co_return co_await parts_.home.streams().merge_part(std::move(part), &watch);
 }
 
 // The stream goes on behind it, and with an empty clock says nothing of what lies there: so the
 // clock of the whole is not adopted, and the arc stays behind until all can be read.
 Task<Status> TransferReceiver::pass_by(Pull& pull, Stretch piece) {
   pull.unread = Error{ErrorCode::corruption, "this node cannot read some of its keys"};
-  const bool room = parts_.home.passed(pull.order.arc).room(room_for_readable);
+  const bool room = parts_.home.streams().passed(pull.order.arc).room(room_for_readable);
   if (++pull.passed_by > passed_by_max || !room) co_return pull.unread;
   piece.clock = DotSet();
   StreamPart nothing;
   nothing.arc = pull.order.arc;
   nothing.epoch = pull.order.epoch;
   nothing.passed = std::move(piece);
-  co_return co_await parts_.home.merge_part(std::move(nothing), nullptr);
+  co_return co_await parts_.home.streams().merge_part(std::move(nothing), nullptr);
 }
 
 // R12. The dot log says of every missing dot whose it is, so each key's context leaves out the
@@ -317,7 +317,7 @@ Task<Status> TransferReceiver::take_differences(Pull& pull, DotSet clock, DotSet
     part.arc = arc;
     part.epoch = pull.order.epoch;
     part.frames = std::move(*frames);
-    const Status merged = co_await parts_.home.merge_part(std::move(part), nullptr);
+    const Status merged = co_await parts_.home.streams().merge_part(std::move(part), nullptr);
     if (!merged && merged.error().code != ErrorCode::corruption) co_return merged;
     if (!merged) unread = merged;
     start = chunk->end;
@@ -381,7 +381,7 @@ ArcSnapshot TransferReceiver::latest(ArcId arc) const {
 }
 
 Task<Result<Content>> TransferReceiver::content(ArcId arc) {
-  const Result<DotSet> durable = co_await parts_.home.durable_clock(arc);
+  const Result<DotSet> durable = co_await parts_.home.streams().durable_clock(arc);
   if (!durable) co_return durable.error();
   ArcSnapshot at = latest(arc);
   at.snapshot = parts_.db.snapshot();
@@ -401,7 +401,7 @@ Task<Result<Content>> TransferReceiver::content(ArcId arc) {
     co_await parts_.governor.admit(sum->bytes - content.sum.bytes);
     content.sum = std::move(*sum);
   } while (!content.sum.next.empty());
-  if (parts_.home.dropping(arc))
+  if (parts_.home.state().dropping(arc))
     co_return Error{ErrorCode::busy, "the arc was removed from this node meanwhile"};
   co_return content;
 }

@@ -82,7 +82,7 @@ class TransferReceiver {
 
   /// Removes everything that this node has of an arc: objects, clock, marks, dot log. For an arc
   /// that nobody writes here any more: refused with invalid_argument while Fence::writable(). May
-  /// be cut off anywhere and called again (HomeStore::drops() names the arcs to call it for
+  /// be cut off anywhere and called again (HomeState::drops() names the arcs to call it for
   /// after a restart).
   Task<Status> drop(ArcId arc);
 

@@ -100,7 +100,7 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
   // The boot makes it another number in every run.
   const std::uint64_t id = (std::uint64_t{parts_.self.boot} << 32) + ++last_session_;
   sessions_.emplace(id, session);
-  Result<DotSet> clock = co_await parts_.home.durable_clock(order.arc, order.epoch);
+  Result<DotSet> clock = co_await parts_.home.streams().durable_clock(order.arc, order.epoch);
   if (!clock) {
     sessions_.erase(id);
     co_return clock.error();
@@ -112,13 +112,13 @@ Task<Result<Round>> TransferSource::begin_round(NodeId from, RoundOrder order) {
   const Result<SessionPointer> found = find(from, order.arc, order.session);
   if (!found) co_return found.error();
   const SessionPointer session = *found;
-  if (!order.full && !parts_.home.log_is_whole(order.arc))
+  if (!order.full && !parts_.home.state().log_is_whole(order.arc))
     co_return Error{ErrorCode::busy, "the dot log of the arc is being split"};
   session->at = ArcSnapshot();
   session->difference.reset();
   // Only what is durable is shown (R7), and the clock is the one in the snapshot: one in memory
   // would name changes that are not in it.
-  const Result<DotSet> durable = co_await parts_.home.durable_clock(order.arc);
+  const Result<DotSet> durable = co_await parts_.home.streams().durable_clock(order.arc);
   if (!durable) co_return durable.error();
   const ArcSnapshot at{&parts_.db, parts_.db.snapshot(), parts_.metadata.view(), order.arc};
   auto work = [at, full = order.full, theirs = std::move(order.clock),
@@ -178,7 +178,7 @@ Result<TransferSource::SessionPointer> TransferSource::find(NodeId from, ArcId a
 }
 
 Status TransferSource::still_valid(const Session& session) const {
-  if (parts_.home.dropping(session.arc))
+  if (parts_.home.state().dropping(session.arc))
     return Error{ErrorCode::stale_epoch, "the arc is being removed from this node"};
   if (parts_.fence.changed_at(session.arc) != session.epoch)
     return Error{ErrorCode::stale_epoch, "the arc has changed since the transfer began"};

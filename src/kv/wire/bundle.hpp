@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
@@ -26,5 +27,21 @@ Message left_out();
 bool is_left_out(const Message& answer);
 /// Error corruption: it is no such bundle.
 Result<std::vector<Message>> unbundle(BundleKind kind, const Message& message);
+
+/// Packs requests of one kind for one node. A single request is sent as itself.
+class RequestPacker {
+ public:
+  /// `count` includes `first`; at most bundle_size_max (checked).
+  RequestPacker(Message first, std::size_t count);
+  void add(const Message& request);
+  Message take() { return std::move(packed_); }
+
+ private:
+  Message packed_;
+};
+
+/// The replies to what a RequestPacker made of `count` requests. If a bundle was refused, all are
+/// left_out(). Error corruption if it does not decode: the requests may have been carried out.
+Result<std::vector<Message>> unpack_replies(Message reply, std::size_t count);
 
 }  // namespace ouro::kv

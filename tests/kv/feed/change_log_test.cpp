@@ -116,7 +116,7 @@ TEST_CASE("changes whose row was trimmed are seen and not named") {
 TEST_CASE("a log that is being cut in two is not taken for trimmed") {
   Transfer t;
   fill(t.a(), 5);
-  REQUIRE(t.a().home().follow(arc1.bits + 1));
+  REQUIRE(t.a().home().gate().follow(arc1.bits + 1));
   t.scheduler.run_for(std::chrono::seconds(1));
   ChangesOrder order = order_of();
   order.arc_count *= 2;
@@ -124,7 +124,7 @@ TEST_CASE("a log that is being cut in two is not taken for trimmed") {
   const auto early = read_news(t.a().db(), order);
   REQUIRE(early.has_error());
   CHECK(early.error().code == ErrorCode::busy);
-  REQUIRE(t.a().run(t.a().home().finish_halving(t.a().lane())));
+  REQUIRE(t.a().run(t.a().home().upkeep().finish_halving(t.a().lane())));
   CHECK(news_of(t.a(), order).keys.size() == 5);
 }
 

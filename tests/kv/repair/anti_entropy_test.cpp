@@ -161,7 +161,7 @@ TEST_CASE("an arc with a key that a node cannot read keeps no other from its tur
   write.data_key = data_key({ring::first_token(write.arc.arc, 4), "bucket", 1, "beyond"});
   const ArcId beyond = write.arc;
   const std::string name = write.data_key;
-  REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
+  REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
   t.scheduler.run_for(10s);
   CHECK(t.j().run(t.j().reader().read(beyond, name))->object.live.size() == 1);
 }
@@ -356,8 +356,8 @@ TEST_CASE("a copy that lacks a write of a run that ended does not take part in i
   REQUIRE(t.j().deliver(t.a().put(1, "v")));
   t.a().put(2, "missed");
   const std::uint64_t agreed = t.a().clock().intersection(first_run()).hash();
-  REQUIRE(t.a().run(t.a().home().close_boots(arc1, first_run(), agreed)));
-  CHECK_FALSE(t.j().run(t.j().home().close_boots(arc1, first_run(), agreed)));
+  REQUIRE(t.a().run(t.a().home().upkeep().close_boots(arc1, first_run(), agreed)));
+  CHECK_FALSE(t.j().run(t.j().home().upkeep().close_boots(arc1, first_run(), agreed)));
   REQUIRE(t.j().pull(source_a));
   CHECK(t.j().values(2) == Values{"missed"});
   check_equal(t.a(), t.j());
@@ -373,7 +373,7 @@ TEST_CASE("a late frame of a closed run brings nothing back", "[repair][T4]") {
     REQUIRE(host->deliver(put));
     const std::uint64_t own = host->clock().intersection(first_run()).hash();
     CHECK(own == agreed);
-    REQUIRE(host->run(host->home().close_boots(arc1, first_run(), own)));
+    REQUIRE(host->run(host->home().upkeep().close_boots(arc1, first_run(), own)));
     REQUIRE(host->deliver(put));
     CHECK(host->values(1).empty());
     CHECK(host->clock().interval_count() == 1);
@@ -387,7 +387,7 @@ TEST_CASE("a node that has not handed over an arc yet holds up the closing of ru
   CHECK_FALSE(holds_up());
   LocalWrite write = t.a().write_of(0, "v");
   write.arc = other_n;  // in no list of the view
-  REQUIRE(t.a().run(t.a().home().coordinate(std::move(write))));
+  REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
   CHECK(holds_up());
   CHECK(t.a().repair().status(false).arcs_to_hand_over == 1);
 }

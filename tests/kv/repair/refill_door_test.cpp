@@ -17,7 +17,7 @@ TEST_CASE("a repaired node that is asked for differences offers all that it has 
   TransferHost& left = t.b();
   left.put(1, "nowhere else");
   t.a().put(2, "known to who asks");
-  REQUIRE(left.run(left.home().forget_clock(arc1)));
+  REQUIRE(left.run(left.home().streams().forget_clock(arc1)));
 
   Loop& loop = left.world().loop(0);
   Homes stores{{{&loop, &left.home()}}, HomeMap(), 0};

@@ -60,7 +60,7 @@ struct Scrubbed : Transfer {
         write.arc.arc = arc;
         const ring::Token token = ring::first_token(arc, arc1.arc_count()) + number % 100;
         write.data_key = data_key({token, "busy", 1, std::to_string(number % 100)});
-        a().begin(a().home().coordinate(std::move(write)));
+        a().begin(a().home().writer().coordinate(std::move(write)));
       }
       scheduler.run_for(250ms);
     }
@@ -145,7 +145,7 @@ TEST_CASE("what a value that ended has won against counts on no replica", "[repa
   const SentFrame loser = t.a().put(0, "loser", DotSet());
   LocalWrite write = t.b().write_of(0, "winner", DotSet());
   write.terms.ttl_seconds = 1;
-  const Result<Coordinated> winner = t.b().run(t.b().home().coordinate(std::move(write)));
+  const Result<Coordinated> winner = t.b().run(t.b().home().writer().coordinate(std::move(write)));
   REQUIRE(winner);
   for (const NodeId id : Scrubbed::all) {
     REQUIRE(t.host(id).deliver(loser));
@@ -153,7 +153,7 @@ TEST_CASE("what a value that ended has won against counts on no replica", "[repa
   }
   t.scheduler.run_for(2s);
   const WallTime now = t.b().world().loop(0).clock().wall();
-  REQUIRE(t.b().run(t.b().home().expire(arc1, key_of(0), now)));
+  REQUIRE(t.b().run(t.b().home().writer().expire(arc1, key_of(0), now)));
   REQUIRE(t.b().values(0).empty());
   REQUIRE(t.a().values(0).size() > 1);
   t.scheduler.run_for(2min);

@@ -1,9 +1,8 @@
-// What a client's write, and time, do to a key at its home.
+#include "kv/replica/write_rules.hpp"
+
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/replica/home_state.hpp"
 #include "kv/request.hpp"
-#include "runtime/coroutine.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -12,7 +11,6 @@
 namespace ouro::kv {
 namespace {
 
-constexpr std::size_t recent_max = 128;
 constexpr std::uint64_t second = 1'000'000;
 
 /// Remains are none of them.
@@ -39,13 +37,14 @@ Status check_room(const Extent& before, const Extent& after, const LocalTerms& t
     return {};
   return Error{ErrorCode::invalid_argument,
                "the key has " + std::to_string(before.values) +
-                   " concurrent values, as many as it may: read it, merge them, and write the "
-                   "result with the Ouro-Context of that answer"};
+                   " concurrent values, which is the limit: read it, merge them, and write the "
+                   "result with the Ouro-Context of that response"};
 }
 
 Error reused() {
   return {ErrorCode::denied,
-          "the idempotency key named another write of this key: give every write its own"};
+          "the idempotency key was used for a different write of this key: use a new one for each "
+          "write"};
 }
 
 // What the client's next write may replace: this one, and what was dead. Not the siblings that it
@@ -66,13 +65,13 @@ DotSet context_after(const Object& object, DotSet context, const Dot& dot) {
 
 Error context_missing() {
   return {ErrorCode::exists,
-          "the key has a value, and its bucket wants every write to say what it replaces: read "
-          "the key and send the Ouro-Context of that answer"};
+          "the key has a value and its bucket requires a context: read the key and send the "
+          "Ouro-Context of that response"};
 }
 
 Error not_registered() {
   return {ErrorCode::unreachable,
-          "this run of the node is not registered yet: another replica must coordinate"};
+          "this boot of the node is not registered yet: another replica must coordinate"};
 }
 
 /// Whether the write's stamp decides which value wins or, below feature level 2, dates something
@@ -84,77 +83,55 @@ bool goes_by_time(const LocalWrite& write) {
 
 Error stamps_ahead() {
   return {ErrorCode::unreachable,
-          "this node gave out stamps far ahead of its clock: another replica must coordinate"};
+          "this node issued timestamps far ahead of its clock: another replica must coordinate"};
 }
 
 }  // namespace
 
-Task<Result<Coordinated>> HomeStore::coordinate(LocalWrite write) {
-  if (write.elsewhere) co_return coordinate_elsewhere(write);
-  if (under_way_ >= under_way_max) co_return too_busy();
-  const UnderWay counted(*this);
-  const Hold hold(*this, write.data_key);
-  const Status loaded = co_await load_key(write.arc, hold.key(), write.deadline);
-  if (!loaded) co_return not_begun(loaded.error());
-  Changes changes(*this);
-  Result<Coordinated> result = write_key(write, hold.key(), changes);
-  if (!result) co_return result;
-  UniqueFunction<void()> queued;
-  if (write.announce && arcs_[write.arc].parts == 0)
-    queued = [&write, &result] { write.announce(*result); };
-  const Status committed =
-      co_await commit(std::move(changes), write.terms.durability, std::move(queued));
-  if (!committed) co_return committed.error();
-  co_return result;
+/// Checks that this run may mint dots, and fixes the time of the write.
+Status WriteRules::begin(LocalWrite& write) const {
+  if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
+  const Instant now = parts_.clock.now();
+  if (write.time) {
+    write.time = write.time->by(now);
+  } else {
+    const WallTime here = parts_.clock.wall();
+    write.time = TimeSpan{here, here, now};
+  }
+  return {};
 }
 
-/// Decides over the newest state of a key that is loaded. Until the changes are committed nothing
-/// may be awaited, so that the state cannot change under the decision.
-Result<Coordinated> HomeStore::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
-  if (const Status whole = parts_.reader.rebuilding().check(write.arc); !whole)
-    return whole.error();
-  if (const Status in = admit(write.arc, write.epoch); !in) return in.error();
-  if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
-  const TimeSpan time = time_of(write);
+Result<Coordinated> WriteRules::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
+  if (const Status begun = begin(write); !begun) return begun.error();
+  const TimeSpan& time = *write.time;
   // Stamps from a clock that was ahead would lead for as long as its error was large.
-  if (time.steady != 0 && stamps_.ahead_of(time.latest)) {
-    stamps_ = HybridClock();
-    reserved_ = Stamp();
+  if (time.steady != 0 && state_.stamps.ahead_of(time.latest)) {
+    state_.stamps = HybridClock();
+    state_.reserved = Stamp();
   }
-  if (goes_by_time(write) && !write.last_resort && stamps_.ahead_of(time.earliest))
+  if (goes_by_time(write) && !write.last_resort && state_.stamps.ahead_of(time.earliest))
     return stamps_ahead();
   Draft draft{key->second.object, changes.seen(write.arc), {}};
-  Coordinated result;
-  const Status decided = decide(write, key->second, draft, result);
-  if (!decided) return decided.error();
-  changes.add(write.arc, key, std::move(draft));
+  Result<Coordinated> result = decide(write, key->first, key->second, draft);
+  if (result) changes.add(write.arc, key, std::move(draft));
   return result;
 }
 
-TimeSpan HomeStore::time_of(const LocalWrite& write) const {
-  const WallTime here = parts_.clock.wall();
-  const Instant now = parts_.clock.now();
-  return write.time ? write.time->by(now) : TimeSpan{here, here, now};
-}
-
-Result<Coordinated> HomeStore::coordinate_elsewhere(LocalWrite& write) {
-  if (const Status in = admit(write.arc, write.epoch); !in) return in.error();
-  if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
+Result<Coordinated> WriteRules::coordinate_elsewhere(LocalWrite& write) {
+  if (const Status begun = begin(write); !begun) return begun.error();
   Draft draft{std::move(write.elsewhere->object), std::move(write.elsewhere->seen), {}};
-  Coordinated result;
-  const Status decided = decide(write, KeyState(), draft, result);
-  if (!decided) return decided.error();
-  return result;
+  return decide(write, write.data_key, KeyState(), draft);
 }
 
 /// What the write does to the key, into `draft`, and what is to be said of it.
-Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
-                         Coordinated& result) {
-  ArcState& arc = arcs_[write.arc];
+Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& data_key,
+                                       const KeyState& key, Draft& draft) {
+  Coordinated result;
+  ArcState& arc = state_.arcs[write.arc];
   const cluster::Conflicts conflicts = write.terms.conflicts;
-  const TimeSpan time = time_of(write);
+  const TimeSpan time = *write.time;
   const std::uint64_t now = time.earliest;
-  const DotSet passed = fold_passed(arc, write.data_key, draft.object);
+  const DotSet passed = state_.fold_passed(arc, data_key, draft.object);
   result.existed = !shown(draft.object.live, conflicts, now).empty();
 
   std::optional<EarlierWrite> earlier;
@@ -173,11 +150,11 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
     const Extent before = extent_of(draft.object);
     replace(draft.object, draft.seen, result.dot, write);
     if (const Status room = check_room(before, extent_of(draft.object), write.terms); !room)
-      return room;
+      return room.error();
     draft.learned.push_back(result.dot);
     draft.minted = result.dot;
     ++arc.counter;
-    note_minted(arc, result.dot, write.data_key);
+    state_.note_minted(arc, result.dot, data_key);
   }
 
   result.siblings = shown(draft.object.live, conflicts, now).size();
@@ -186,20 +163,24 @@ Status HomeStore::decide(LocalWrite& write, const KeyState& key, Draft& draft,
   // may have changed the key without naming dots; then the frame goes out after it, and all is
   // durable.)
   const DotSet& known = arc.parts == 0 && !write.elsewhere ? arc.durable : draft.seen;
-  std::vector<Dot> names = key.on_its_way;
-  names.push_back(result.dot);
-  result.frame = frame_of(draft.object, known, std::move(names));
-  result.context = context_after(draft.object, result.frame.context, result.dot);
-  result.frame.context = without_others(arc, write.data_key, std::move(result.frame.context));
+  DotSet context = filled_context(draft.object, known);
+  for (const Dot& dot : key.on_its_way) context.add(dot);
+  context.add(result.dot);
+  if (write.replicated) {
+    result.frame = {draft.object.live, HomeState::without_others(arc, data_key, context),
+                    key.on_its_way};
+    result.frame.names.push_back(result.dot);
+  }
+  result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
-  return {};
+  return result;
 }
 
 /// Gives the value its stamp, its date and its expiry. The last two come from the time and not from
 /// the stamp, which may be ahead of it.
-void HomeStore::date(Sibling& value, const Object& object, const LocalWrite& write) {
-  const TimeSpan now = time_of(write);
-  value.stamp = stamps_.tick(now.earliest);
+void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& write) {
+  const TimeSpan now = *write.time;
+  value.stamp = state_.stamps.tick(now.earliest);
   const std::uint64_t stamped = value.stamp.microseconds();
   const bool leads = stamped > now.earliest + static_cast<std::uint64_t>(clock_tolerance.count());
   if (leads && parts_.metadata != nullptr && parts_.metadata->view()->feature_level() >= 2)
@@ -214,7 +195,7 @@ void HomeStore::date(Sibling& value, const Object& object, const LocalWrite& wri
 }
 
 /// Carries the write out over `object` (R4), and counts what nobody said to have seen.
-void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write) {
+void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write) {
   const std::size_t values = values_of(object);
   const DotSet live = live_dots(object);
   bool lost = false;
@@ -231,7 +212,7 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
     }
   }
   std::vector<Receipt> receipts =
-      receipts_for(object.live, write.context ? *write.context : live, time_of(write).steady);
+      receipts_for(object.live, write.context ? *write.context : live, write.time->steady);
   // What was replaced in one attempt is replaced in all.
   if (write.context)
     for (const Sibling& sibling : object.live)
@@ -251,44 +232,32 @@ void HomeStore::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write
   if (lost) parts_.statistics->lww_discarded.add();
 }
 
-/// Replicas may hear of the two in any order, and of the receipt after it was forgotten. So it is a
-/// delete like any other, with a dot of its own: who has that has its effect. Each replica may make
-/// one.
-std::optional<Dot> HomeStore::remove_replaced(ArcState& arc, const std::string& key, Object& object,
-                                              DotSet& seen) {
-  const DotSet replaced = replaced_attempts(object.live, parts_.clock.wall());
-  if (replaced.empty() || (parts_.fence != nullptr && !parts_.fence->may_mint()))
-    return std::nullopt;
-  const std::uint64_t last = std::max(arc.counter, seen.last_counter(parts_.self));
-  if (last == counter_max) return std::nullopt;
-  arc.counter = last + 1;
-  const Dot dot{parts_.self, arc.counter};
-  coordinate_remove(object, seen, dot, replaced);
-  note_minted(arc, dot, key);
-  return dot;
-}
-
-void HomeStore::note_minted(ArcState& arc, Dot dot, const std::string& key) {
-  arc.recent.emplace_back(dot, key);
-  if (arc.recent.size() > recent_max) arc.recent.pop_front();
-}
-
-Task<Status> HomeStore::expire(ArcId arc_id, std::string data_key, WallTime now) {
-  if (under_way_ >= under_way_max) co_return too_busy();
-  const UnderWay counted(*this);
-  const Hold hold(*this, std::move(data_key));
-  const Status loaded = co_await load_key(arc_id, hold.key());
-  if (!loaded) co_return loaded;
-  if (const Status in = part(arc_id); !in) co_return in;
-  if (dropping(arc_id) || parted_from(arc_id, hold.key()->first)) co_return Status();
-  Draft draft{hold.key()->second.object, arcs_[arc_id].seen, {}};
-  const std::size_t dropped = drop_expired(draft.object, conflicts_of(hold.key()->first), now);
-  if (dropped == 0) co_return Status();
-  if (parts_.statistics != nullptr) parts_.statistics->expired.add(dropped);
-  // Not synced: what is forgotten with the power has expired all the same.
-  Changes changes(*this);
-  changes.add(arc_id, hold.key(), std::move(draft));
-  co_return co_await commit(std::move(changes), engine::Durability::os);
+bool WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame,
+                             engine::Durability durability, Changes& changes) {
+  // A stamp far ahead of this clock is merged like any other; it only does not pull this clock
+  // along.
+  for (const Sibling& sibling : frame.live)
+    state_.stamps.observe(sibling.stamp, parts_.clock.wall());
+  ArcState& arc = state_.arcs[arc_id];
+  const KeyState& state = key->second;
+  Draft draft;
+  draft.object = state.object;
+  draft.seen = changes.seen(arc_id);
+  const DotSet passed = state_.fold_passed(arc, key->first, draft.object);
+  Change merged = merge(draft.object, draft.seen, frame);
+  draft.learned = std::move(merged.learned);
+  draft.minted = state_.remove_replaced(arc, key->first, draft.object, draft.seen);
+  if (draft.minted) draft.learned.push_back(*draft.minted);
+  draft.object.rest.subtract(passed);
+  state_.count(key->first, state.object, draft.object, merged);
+  // Nothing new, and what is known is durable. (While changes of the key are under way the commit
+  // is the wait for them: log order makes it durable after them.)
+  const bool kept = (arc.synced && arc.pending == 0) || durability != engine::Durability::disk;
+  if (!merged.object_changed && draft.learned.empty() && state.pending == 0 && kept &&
+      arc.parts == 0)
+    return false;
+  changes.add(arc_id, key, std::move(draft));
+  return true;
 }
 
 }  // namespace ouro::kv

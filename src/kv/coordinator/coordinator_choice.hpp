@@ -1,0 +1,47 @@
+// Which node to ask next to coordinate a write. Pure.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "kv/request.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv::writing {
+
+// Definite refusals, after which nothing was written.
+bool is_stale(const Failure& failure);
+bool is_busy(const Failure& failure);
+/// The coordinator is healthy, but is busy or out of space.
+bool is_full(const Failure& failure);
+/// The coordinator is full, or cannot read the key.
+bool is_unfit(const Failure& failure);
+
+/// A candidate may refuse because it has just started, knows a newer epoch, or has a corrupt or
+/// full disk. It has then done nothing, so the next one is asked.
+class CoordinatorChoice {
+ public:
+  CoordinatorChoice() = default;
+  /// `candidates`: best first.
+  explicit CoordinatorChoice(std::vector<NodeId> candidates)
+      : order_(std::move(candidates)), candidates_(order_.size()) {}
+
+  /// Nothing once all have refused.
+  std::optional<NodeId> current() const;
+  /// Whether no other candidate follows the current one.
+  bool last_resort() const { return next_ + 1 >= candidates_; }
+  /// The current candidate has failed, or certainly never received the write. Moves on to the next
+  /// one, or returns false if the failure is final.
+  bool advance(const Failure& failure, bool delivered);
+
+ private:
+  std::vector<NodeId> order_;
+  std::size_t candidates_ = 0;
+  std::size_t next_ = 0;
+  bool met_busy_ = false;
+  std::optional<NodeId> deferred_;  // the last candidate that left the write to others
+};
+
+}  // namespace ouro::kv::writing

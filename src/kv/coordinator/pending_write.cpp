@@ -1,0 +1,126 @@
+#include "kv/coordinator/pending_write.hpp"
+
+#include "kv/flow/value_throttle.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/failure.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace ouro::kv::writing {
+namespace {
+
+constexpr Duration step_grace = std::chrono::seconds(1);
+/// How many of the newest groups are searched, which bounds the cost of adding a write.
+constexpr std::size_t groups_searched = 64;
+
+bool has_large_values(const Group& group) {
+  return group.bytes > group.writes.size() * ValueThrottle::small_value;
+}
+
+bool may_travel_together(const PendingWrite& a, const PendingWrite& b) {
+  const bool sampled = a.order.trace.sampled || b.order.trace.sampled;
+  return a.demands == b.demands && (!sampled || a.order.trace == b.order.trace) &&
+         std::chrono::abs(a.deadline - b.deadline) <= std::min(a.slack, b.slack) / 2;
+}
+
+bool has_room(const Group& group, const PendingWrite& write, std::size_t bytes) {
+  const auto same_key = [&write](const WritePtr& other) {
+    return other->placed.key_hash == write.placed.key_hash;
+  };
+  return group.writes.size() < Grouper::writes_max && group.bytes + bytes <= Grouper::bytes_max &&
+         std::ranges::none_of(group.writes, same_key);
+}
+
+}  // namespace
+
+Waiter::Waiter(std::span<WritePtr> all, Timer& to_wake, Instant first_alarm)
+    : writes(all), timer(to_wake), until(first_alarm), open(all.size()) {
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    writes[i]->waiter = this;
+    writes[i]->slot = i;
+  }
+}
+
+Waiter::~Waiter() {
+  for (const WritePtr& write : writes) write->waiter = nullptr;
+}
+
+PendingWrite::PendingWrite(WriteOrder asked, Instant until, bool forwarded)
+    : order(std::move(asked)), deadline(until), from_peer(forwarded) {
+  await_step();
+}
+
+void PendingWrite::enter(Phase next, Instant next_alarm) {
+  if (phase == Phase::done) return;
+  phase = next;
+  alarm = next_alarm;
+  if (waiter != nullptr && alarm < waiter->until) waiter->timer.wake();
+}
+
+void PendingWrite::await_step() {
+  enter(Phase::waiting, std::min(deadline, Instant::max() - step_grace) + step_grace);
+}
+
+void PendingWrite::finish(Outcome<Written> result) {
+  if (phase == Phase::done) return;
+  enter(Phase::done, Instant::max());
+  outcome.emplace(std::move(result));
+  Waiter* const waiting = std::exchange(waiter, nullptr);
+  if (waiting != nullptr && --waiting->open == 0) waiting->timer.wake();
+}
+
+WritePtr PendingWrite::successor() {
+  WritePtr next = std::make_shared<PendingWrite>(order, deadline, from_peer);
+  next->slack = slack;
+  next->local = local;
+  next->journey = journey;
+  next->slot = slot;
+  next->waiter = std::exchange(waiter, nullptr);
+  enter(Phase::done, Instant::max());
+  if (next->waiter != nullptr) next->waiter->writes[slot] = next;
+  return next;
+}
+
+Outcome<Written> PendingWrite::tally_outcome() const {
+  const WriteQuorum& quorum = tally->quorum().critical();
+  if (tally->quorum().state() != WriteState::met)
+    return tally->open() ? too_late(quorum.acknowledged(), quorum.required(), true)
+                         : quorum_not_met(quorum.acknowledged(), quorum.required(), true);
+  Written written;
+  written.existed = local.existed;
+  written.siblings = static_cast<unsigned>(local.siblings);
+  written.context =
+      encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
+  if (!order.removes) written.etag = to_string(local.dot);
+  written.acknowledged = static_cast<unsigned>(quorum.acknowledged());
+  written.primaries = static_cast<unsigned>(quorum.primaries_acknowledged());
+  written.replicas = static_cast<unsigned>(placed.replicas.writes.size());
+  written.epoch = placed.view->epoch();
+  return written;
+}
+
+NodeId node_of(const Group& group) { return static_cast<NodeId>(group.destination); }
+
+Group group_of_one(const WritePtr& write, NodeId destination) {
+  return {to_integer(destination), write->deadline, 0, {write}};
+}
+
+void Grouper::add(WritePtr write, std::uint64_t destination, std::size_t bytes) {
+  const bool large = bytes > ValueThrottle::small_value;
+  const auto suits = [&](const Group& group) {
+    return group.destination == destination && has_large_values(group) == large &&
+           may_travel_together(*group.writes.front(), *write);
+  };
+  const auto searched = static_cast<std::ptrdiff_t>(std::min(groups_.size(), groups_searched));
+  const auto last = groups_.rbegin() + searched;
+  // Only the newest one, so that writes of one key stay in order.
+  const auto found = std::find_if(groups_.rbegin(), last, suits);
+  const bool joins = found != last && has_room(*found, *write, bytes);
+  Group& group = joins ? *found : groups_.emplace_back(Group{destination, write->deadline, 0, {}});
+  group.deadline = std::min(group.deadline, write->deadline);
+  group.bytes += bytes;
+  group.writes.push_back(std::move(write));
+}
+
+}  // namespace ouro::kv::writing

@@ -1,0 +1,118 @@
+// A write on its way through the WritePipeline, and the groups in which it travels.
+#pragma once
+
+#include "kv/coordinator/coordinator_choice.hpp"
+#include "kv/coordinator/write_parts.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+
+class StandIns;
+
+namespace writing {
+
+struct PendingWrite;
+using WritePtr = std::shared_ptr<PendingWrite>;
+
+/// A request that waits for its writes, in the frame of its coroutine.
+struct Waiter {
+  Waiter(std::span<WritePtr> all, Timer& to_wake, Instant first_alarm);
+  ~Waiter();
+  Waiter(const Waiter&) = delete;
+  Waiter& operator=(const Waiter&) = delete;
+
+  std::span<WritePtr> writes;
+  Timer& timer;      ///< Woken when the last write is done, or an alarm is set before `until`.
+  Instant until;     ///< For which the timer is set.
+  std::size_t open;  ///< Writes that are not done.
+};
+
+enum class Phase : std::uint8_t {
+  waiting,      ///< In a queue, or in a coroutine that ends by the deadline.
+  committing,   ///< Sent to its home loop, which has not returned its frame yet.
+  replicating,  ///< Its votes are being counted.
+  done,
+};
+
+/// Shared by the request that waits for it and by all work on it, which may outlast the response.
+/// For use on one loop.
+struct PendingWrite {
+  PendingWrite(WriteOrder asked, Instant until, bool forwarded);
+
+  // Transitions. They do nothing once the write is done.
+  void enter(Phase next, Instant next_alarm);
+  /// Enters Phase::waiting. Its alarm rings only if the step was dropped because of a shutdown.
+  void await_step();
+  void finish(Outcome<Written> result);
+  /// Ends this write, and returns a copy that takes its place with the waiter. Replies that are
+  /// still due then count for neither.
+  WritePtr successor();
+
+  /// What to tell the client if no further vote is counted.
+  Outcome<Written> tally_outcome() const;
+
+  WriteOrder order;  ///< Its `trace` is the parent of the write's spans.
+  Instant deadline;
+  Duration slack{};        ///< By how much its group's deadline may be earlier.
+  bool from_peer = false;  ///< Forwarded by another node, which chooses the coordinator.
+  Phase phase = Phase::waiting;
+  Instant alarm;  ///< When its waiter must look at it next.
+
+  // Plan and route.
+  Placed placed;
+  WriteDemands demands;
+  CoordinatorChoice choice;
+  std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
+
+  // Commit and replicate.
+  Coordinated local;
+  std::unique_ptr<Answer> own_answer;  ///< Only if it arrived before `local`.
+  Message frame;                       ///< `local.frame`, encoded once for all replicas.
+  std::optional<Tally> tally;
+  std::shared_ptr<StandIns> stand_ins;  ///< Null until a replica fails or is late.
+
+  // Complete.
+  Waiter* waiter = nullptr;  ///< Null once the write is done or nobody waits.
+  std::size_t slot = 0;      ///< In the waiter's writes.
+  Journey journey;
+  std::optional<Outcome<Written>> outcome;
+};
+
+/// Writes that share one message or one hop to a home loop.
+struct Group {
+  std::uint64_t destination = 0;  ///< A node's id or a loop's index.
+  Instant deadline;               ///< The earliest.
+  std::size_t bytes = 0;
+  std::vector<WritePtr> writes;
+};
+NodeId node_of(const Group& group);
+Group group_of_one(const WritePtr& write, NodeId destination);
+
+/// Collects the writes of one turn of the loop into groups. Pure.
+///
+/// A group has one deadline, trace and reply. So its writes have different keys, equal demands,
+/// nearly equal deadlines, and the same trace if they are sampled. Large values, which may be
+/// throttled, are not mixed with small ones.
+class Grouper {
+ public:
+  /// More would delay other work on the loop.
+  static constexpr std::size_t writes_max = 128;
+  /// A larger write is a group of one. Below the limit on a message's metadata.
+  static constexpr std::size_t bytes_max = std::size_t{512} << 10;
+
+  void add(WritePtr write, std::uint64_t destination, std::size_t bytes);
+  std::vector<Group> take() { return std::exchange(groups_, {}); }
+
+ private:
+  std::vector<Group> groups_;
+};
+
+}  // namespace writing
+}  // namespace ouro::kv

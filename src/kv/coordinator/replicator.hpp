@@ -1,0 +1,45 @@
+// Brings coordinated writes to their other replicas, or to nodes that stand in for them.
+#pragma once
+
+#include "base/function.hpp"
+#include "kv/coordinator/pending_write.hpp"
+#include "kv/hints/hint_collaborators.hpp"
+#include "runtime/tracer.hpp"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv::writing {
+
+/// The replication stage of one loop's WritePipeline. Its work goes on after the client has its
+/// response, so that a slow replica still gets the write.
+class Replicator {
+ public:
+  using Listener = UniqueFunction<void(const WritePtr&, const Answer&)>;
+
+  Replicator(HintCollaborators with, Tracer& tracer, Listener listener)
+      : with_(with), tracer_(tracer), listener_(std::move(listener)) {}
+
+  /// Queues the write's frame for all nodes that its tally waits for.
+  void add(const WritePtr& write);
+  /// Sends what was queued, as one message per peer and group. What a replica does not take is kept
+  /// as a hint. The listener gets one answer for each write and replica.
+  void flush();
+  /// Stores hints for the replicas that have not responded yet, and reports those that succeed.
+  void stand_in_early(const WritePtr& write);
+
+ private:
+  Task<void> send(Group group);
+  Task<Result<std::vector<Message>>> call(const Group& group);
+  Task<void> keep_hint(WritePtr write, Answer answer);
+  Task<void> keep_hint_early(WritePtr write, NodeId replica);
+  std::shared_ptr<StandIns> stand_ins_of(PendingWrite& write) const;
+
+  HintCollaborators with_;
+  Tracer& tracer_;
+  Listener listener_;
+  Grouper queued_;  // by replica
+};
+
+}  // namespace ouro::kv::writing

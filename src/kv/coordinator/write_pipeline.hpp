@@ -1,0 +1,86 @@
+// From a client's write to N replicas.
+#pragma once
+
+#include "kv/coordinator/pending_write.hpp"
+#include "kv/coordinator/replicator.hpp"
+#include "kv/flow/arc_load.hpp"
+#include "kv/hints/hint_collaborators.hpp"
+#include "kv/journey.hpp"
+#include "kv/request.hpp"
+#include "runtime/tracer.hpp"
+
+#include <memory>
+#include <span>
+#include <vector>
+
+namespace ouro::kv {
+
+struct WriteResult {
+  Outcome<Written> outcome;
+  Journey journey;
+};
+
+/// The writes of one event loop. The first reachable primary coordinates a write: it makes it
+/// durable, sends it to the other replicas at the same time, and responds when enough have it,
+/// itself or not (rules R4, R5, R9). If the cluster changes meanwhile, the write continues under
+/// the new epoch.
+///
+/// Every write passes the same stages: plan, route, prepare, commit, replicate and complete. Writes
+/// that reach a stage in the same turn of the loop pass it as a group, whether they belong to one
+/// request or to many; nothing waits for a group to fill. Borrows what it is given.
+class WritePipeline {
+ public:
+  /// A peer has already chosen this node as the coordinator.
+  enum class Origin { client, peer };
+
+  WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& load);
+
+  /// A client's write. `journey` must stay valid until the result is there.
+  Task<Outcome<Written>> write(WriteOrder order, Instant deadline, Journey& journey);
+  /// At least one write, of different keys. The results are in the same order.
+  Task<std::vector<WriteResult>> write_all(std::vector<WriteOrder> orders, Instant deadline,
+                                           TraceContext trace, Origin origin);
+
+ private:
+  using WritePtr = writing::WritePtr;
+  struct Commit;
+
+  Task<void> run(std::span<WritePtr> writes, Instant deadline);
+  void on_alarm(const WritePtr& write, Instant now);
+  void schedule_flush();
+  void flush();
+
+  void plan(const WritePtr& write, bool first);
+  Task<void> plan_at(WritePtr write, Epoch epoch, Failure otherwise);
+  Outcome<std::vector<NodeId>> candidates(const writing::PendingWrite& write);
+
+  bool route(const WritePtr& write);
+  void reroute(const WritePtr& write, const Failure& failure, bool delivered = true);
+  void stand_in_or_fail(const WritePtr& write, const Failure& failure);
+  void fail(const WritePtr& write, const Failure& failure);
+  Task<void> forward(writing::Group group);
+
+  bool looks_first(const writing::PendingWrite& write) const;
+  Task<void> prepare(WritePtr write);
+  void queue_commit(WritePtr write);
+  void commit(writing::Group group);
+  void on_progress(Commit& commit, std::vector<WriteProgress> reports);
+
+  void replicate(const WritePtr& write, Instant now);
+  void on_answer(const WritePtr& write, const writing::Answer& answer);
+  void complete(const WritePtr& write);
+  Task<void> renew(WritePtr write);
+
+  HintCollaborators with_;
+  Tracer& tracer_;
+  ArcLoad& load_;
+  std::vector<WritePtr> local_;  // routed to this node, not prepared yet
+  writing::Grouper forwards_;    // by coordinator
+  writing::Grouper commits_;     // by home loop
+  writing::Replicator replicator_;
+  bool flush_scheduled_ = false;
+  std::vector<std::unique_ptr<Timer>> spare_timers_;
+  std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);  // for posted work
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,66 @@
+// Decides whether an operation may change an arc on this node, and loads its keys.
+//
+// An arc that the cluster has cut in two (kv/storage/halving.hpp), or from which a bucket has
+// parted (cluster/state/families.hpp), is brought up to date on entry, in one queued batch and
+// without a pause. The log's order makes all earlier changes durable before that batch. Operations
+// that were in progress meet a changed arc, and their coordinator restarts them.
+//
+// Halves and parts go on from the clock that they shared, and mint and see dots apart from then on.
+// So they are separated before anything of the new epoch is merged into either. The clock of the
+// buckets that stay keeps its name, and says on disk who has parted.
+#pragma once
+
+#include "kv/replica/home_committer.hpp"
+#include "kv/replica/home_state.hpp"
+#include "runtime/task.hpp"
+
+#include <vector>
+
+namespace ouro::kv {
+
+class ArcGate {
+ public:
+  using Keys = HomeState::Keys;
+
+  ArcGate(HomeState& state, HomeCommitter& committer)
+      : state_(state), parts_(state.parts), committer_(committer) {}
+
+  /// The ring has 2^bits arcs: all that are coarser are cut in two. And what belongs to buckets
+  /// that parted from others is given to them. Every operation on an arc that others knew of first
+  /// does the same. Error: those of engine::Db::commit(); some arcs are as before then.
+  Status follow(unsigned bits);
+  /// Error stale_epoch unless the arc exists and is at home here. Follows a finer ring.
+  Status enter(ArcId arc);
+  /// Gives buckets that have parted from the arc's family their part of its clock.
+  Status part(ArcId arc);
+  /// Both, for operations on an arc as such.
+  Status arrive(ArcId arc);
+
+  /// For a change of keys that began at `epoch`; nothing may suspend between this and its commit.
+  /// Errors: stale_epoch behind the fence; busy while the arc is dropped or rebuilt.
+  Status admit(ArcId arc, Epoch epoch);
+  /// The same for streams from other replicas, which a rebuild needs.
+  Status admit_stream(ArcId arc, Epoch epoch);
+
+  /// Loads a held key, unless it is loaded, and assigns it to `arc`. Error would_block if that
+  /// needs the disk.
+  Status load_now(ArcId arc, Keys::iterator key);
+  /// The same, waiting for the disk until `deadline`.
+  Task<Status> load_key(ArcId arc, Keys::iterator key, Instant deadline = Instant::max());
+
+ private:
+  using ArcState = HomeState::ArcState;
+  using KeyState = HomeState::KeyState;
+
+  Status halve(ArcId id, ArcState& whole);
+  Status give_parts(ArcId id, ArcState& arc, const cluster::View& view);
+  Status drop_parts(ArcId id, ArcState& arc, const cluster::View& view);
+  Status copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
+                  const cluster::View& view) const;
+
+  HomeState& state_;
+  const HomeParts& parts_;
+  HomeCommitter& committer_;
+};
+
+}  // namespace ouro::kv

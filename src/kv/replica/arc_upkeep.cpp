@@ -1,0 +1,246 @@
+#include "kv/replica/arc_upkeep.hpp"
+
+#include "kv/flow/on_lane.hpp"
+#include "kv/storage/halving.hpp"
+#include "kv/storage/tables.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+using DataKeys = std::vector<std::string>;
+
+/// About so much is rewritten at once: clients' writes queue behind it.
+constexpr std::size_t batch_bytes = 1 << 20;
+
+/// What it takes to settle a key. These are the keys with large rests. And each rest is compared
+/// with the whole clock, which takes about as long for an interval as it does to write a byte.
+std::size_t effort(const Object& object, const DotSet& seen) {
+  return bytes_of(object) + sizeof(Interval) * object.rest.interval_count() + seen.interval_count();
+}
+
+/// Some of the arc's keys that have a rest, after `last`; from the first on if that is empty.
+/// Blocking.
+Result<DataKeys> unsettled_keys(engine::Db& db, ArcId arc, const std::string& last = {}) {
+  constexpr std::size_t keys_at_once = 256;
+  DataKeys keys;
+  const std::string prefix = rest_prefix(arc);
+  const std::string start = last.empty() ? prefix : rest_key(arc, last) + '\0';
+  const auto rows = db.scan(clocks_table, {start, prefix_end(prefix)});
+  for (rows->seek_to_first(); rows->valid() && keys.size() < keys_at_once; rows->next()) {
+    const Result<std::string_view> key = parse_rest_key(rows->key());
+    if (!key) return key.error();
+    keys.emplace_back(*key);
+  }
+  if (const Status status = rows->status(); !status) return status.error();
+  return keys;
+}
+
+}  // namespace
+
+Task<void> ArcUpkeep::settle(Lane& lane) {
+  constexpr std::size_t arcs_at_once = 16;
+  co_await settle_heirs();
+  co_await give_all_marks(lane);
+  std::vector<ArcId> due;
+  for (auto& [id, arc] : state_.arcs) {
+    const bool something = arc.unsettled || arc.stream_row || !arc.passed.empty();
+    if (!arc.grown || !something || arc.halved || due.size() == arcs_at_once) continue;
+    if (!state_.log_is_whole(id)) continue;  // nor are the marks of its keys
+    arc.grown = false;
+    due.push_back(id);
+  }
+  for (const ArcId id : due) {
+    co_await streams_.settle_streams(id);
+    ArcState& arc = state_.arcs[id];
+    const bool quiet = arc.pending == 0;
+    arc.new_rest = false;
+    auto work = [&db = parts_.db, id] { return unsettled_keys(db, id); };
+    auto looking = on_lane<DataKeys>(lane, work);
+    const Result<DataKeys> keys = co_await std::move(looking);
+    if (!keys) {
+      arc.grown = true;  // try again once the disk can be read
+      continue;
+    }
+    // What was queued then or since may be another one; its own growth does not tell of the last
+    // one's end.
+    const bool nothing_new = quiet && !arc.new_rest;
+    if (keys->empty() && nothing_new) arc.unsettled = false;
+    if (keys->empty() && !nothing_new) arc.grown = true;
+    if (keys->empty()) continue;
+    static_cast<void>(co_await give_marks(id, *keys));
+    co_await settle_keys(id, *keys);
+    auto looking_again = on_lane<DataKeys>(lane, work);
+    const Result<DataKeys> left = co_await std::move(looking_again);
+    if (left && *left != *keys) arc.grown = true;  // some are gone, and more may follow
+  }
+}
+
+/// Those whose marks lie with the arc and that are counted there.
+Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
+  if (state_.under_way + keys.size() > HomeState::under_way_max) {
+    state_.arcs[arc].grown = true;  // the next look may find room
+    co_return;
+  }
+  const UnderWay counted(state_, keys.size());
+  for (auto next = keys.begin(); next != keys.end();) {
+    std::deque<Hold> holds;
+    for (std::size_t bytes = 0; next != keys.end() && bytes < batch_bytes; ++next) {
+      holds.emplace_back(state_, *next);
+      const Keys::iterator key = holds.back().key();
+      const Status loaded = co_await gate_.load_key(arc, key);
+      if (loaded) bytes += effort(key->second.object, state_.arcs[arc].seen);
+      if (!loaded && loaded.error().code == ErrorCode::corruption) state_.arcs[arc].grown = true;
+    }
+    Changes changes = settle_held(arc, holds);
+    if (changes.empty()) continue;
+    const Status settled = co_await committer_.commit(std::move(changes));
+    // Without another write to the arc, nothing else would retry after a full disk.
+    if (!settled) state_.arcs[arc].grown = true;
+  }
+}
+
+/// Until the changes are committed nothing may be awaited.
+ArcUpkeep::Changes ArcUpkeep::settle_held(ArcId arc, const std::deque<Hold>& holds) {
+  const bool here = gate_.arrive(arc) && !state_.dropping(arc);
+  Changes changes(state_);
+  for (const Hold& hold : holds) {
+    KeyState& key = hold.key()->second;
+    // While the others were loaded it may have gone, or be counted elsewhere.
+    if (!here || !key.loaded || key.arc != arc) continue;
+    Object object = key.object;
+    const bool changed = ouro::kv::settle(object, changes.seen(arc));
+    if (!changed && key.unsettled) continue;
+    key.unsettled = true;  // the index named it, whatever the object says
+    changes.add(arc, hold.key(), std::move(object));
+  }
+  return changes;
+}
+
+/// The marks of unsettled keys follow their bucket some at a time, for the disk has them and a key
+/// may have one for each write that this node missed.
+Task<void> ArcUpkeep::give_all_marks(Lane& lane) {
+  std::vector<ArcId> owing;
+  for (const auto& [id, arc] : state_.arcs)
+    if (state_.owes_marks(id) && !arc.halved) owing.push_back(id);
+  for (const ArcId id : owing) {
+    if (!state_.cut_is_done(id)) continue;  // more marks are to come
+    // Seen to again by the next settle(), if the arc changed meanwhile or the disk failed.
+    static_cast<void>(co_await give_marks_of(id, lane));
+  }
+}
+
+Task<Status> ArcUpkeep::give_marks_of(ArcId id, Lane& lane) {
+  // Marks that were queued before the bucket parted are on the disk with this.
+  const Result<DotSet> durable = co_await streams_.durable_clock(id);
+  if (!durable) co_return durable.error();
+  const unsigned parted = state_.arcs[id].parted;
+  std::string last;
+  while (true) {
+    auto work = [&db = parts_.db, id, last] { return unsettled_keys(db, id, last); };
+    auto looking = on_lane<DataKeys>(lane, std::move(work));
+    const Result<DataKeys> keys = co_await std::move(looking);
+    if (!keys) co_return keys.error();
+    if (keys->empty()) break;
+    last = keys->back();
+    const Status given = co_await give_marks(id, *keys);
+    if (!given) co_return given;
+  }
+  ArcState& arc = state_.arcs[id];
+  arc.marks_parted = std::max(arc.marks_parted, parted);
+  co_return Status();
+}
+
+/// Of some keys with marks those that are counted elsewhere by now. Each may have been settled or
+/// got another rest since it was looked for: then there is a mark too many, which settle() removes.
+Task<Status> ArcUpkeep::give_marks(ArcId from, const DataKeys& keys) {
+  if (const Status in = gate_.arrive(from); !in) co_return in;
+  if (state_.dropping(from)) co_return being_dropped(from);
+  engine::Batch batch;
+  for (const std::string& key : keys) {
+    const std::optional<ArcId> to = state_.parted_from(from, key);
+    if (!to) continue;
+    batch.remove(clocks_table, rest_key(from, key));
+    batch.put(clocks_table, rest_key(*to, key), std::string());
+    state_.arcs[*to].unsettled = state_.arcs[*to].grown = true;
+  }
+  if (batch.empty()) co_return Status();
+  co_return co_await committer_.queue(from, std::move(batch), UniqueFunction<void()>());
+}
+
+/// Once all that was queued when they parted is durable, it is in no way of their writes.
+Task<void> ArcUpkeep::settle_heirs() {
+  std::vector<ArcId> heirs;
+  for (const auto& [id, arc] : state_.arcs)
+    if (arc.heir && !arc.halved) heirs.push_back(id);
+  for (const ArcId id : heirs) {
+    const std::uint64_t life = state_.arcs[id].lives;
+    const Result<DotSet> durable = co_await streams_.durable_clock(id);
+    if (!durable) continue;  // seen to again by the next settle()
+    ArcState& arc = state_.arcs[id];
+    if (arc.lives == life) arc.durable.add(*durable);
+    if (std::exchange(arc.heir, false)) --arc.parts;
+  }
+}
+
+// The coarsest first: what it gives away may have to go on.
+std::optional<ArcId> ArcUpkeep::halved() const {
+  const auto first = std::ranges::min_element(state_.halved, {}, &ArcId::bits);
+  return first == state_.halved.end() ? std::nullopt : std::optional<ArcId>(*first);
+}
+
+Task<Status> ArcUpkeep::finish_halving(Lane& lane) {
+  while (const std::optional<ArcId> whole = halved()) {
+    std::vector<ArcId> cut;
+    for (const ArcId id : state_.halved)
+      if (!state_.arcs[id].synced) cut.push_back(id);
+    if (!cut.empty()) {
+      // The log keeps the order: with this is durable what was queued for any of them before.
+      engine::Batch barrier;
+      barrier.put(clocks_table, halved_key(*whole), std::string_view());
+      const Status reached =
+          co_await committer_.queue(*whole, std::move(barrier), UniqueFunction<void()>());
+      if (!reached) co_return reached;
+    }
+    for (const ArcId id : cut) {
+      ArcState& husk = state_.arcs[id];
+      husk.synced = true;
+      for (const ring::Arc which : {0, 1}) {
+        ArcState& half = state_.arcs[id.half(which)];
+        if (half.lives == husk.lives) half.durable.add(husk.seen);
+        --half.parts;
+      }
+      husk.seen = husk.durable = DotSet();
+    }
+    const Status moved = co_await move_log(parts_.db, lane, *whole);
+    if (!moved) co_return moved;
+    std::erase(state_.halved, *whole);
+    for (auto& [id, arc] : state_.arcs)
+      if (id.bits > whole->bits && id.n == whole->n) arc.unsettled = arc.grown = true;
+  }
+  co_return Status();
+}
+
+Task<Status> ArcUpkeep::close_boots(ArcId id, DotSet closed, std::uint64_t digest) {
+  if (const Status in = gate_.arrive(id); !in) co_return in;
+  ArcState& arc = state_.arcs[id];
+  if (arc.seen.covers(closed)) co_return Status();
+  if (arc.dropping) co_return being_dropped(id);
+  // With anything less, what is missing would count as dead.
+  if (arc.seen.intersection(closed).hash() != digest)
+    co_return Error{ErrorCode::busy,
+                    "this replica of the arc differs from the state that all owners agreed on"};
+  closed.add(arc.seen);
+  engine::Batch batch;
+  batch.put(clocks_table, clock_key(id), encode_clock(closed, arc.parted));
+  UniqueFunction<void()> install([&arc, &closed] {
+    arc.seen = std::move(closed);
+    arc.clock_row = arc.grown = arc.unsettled = true;  // rests may be over
+  });
+  co_return co_await committer_.queue(id, std::move(batch), std::move(install));
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,247 @@
+#include "kv/replica/home_committer.hpp"
+
+#include "base/coding.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/storage/bucket_places.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
+#include "runtime/reply.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// How much further than the last stamp the reserved ones reach: one more row every so often.
+/// A restart may put stamps this far ahead of the time.
+constexpr std::uint64_t reserve_microseconds = 100'000;
+/// The same while stamps are ahead of the clock: they grow by single events then.
+constexpr std::uint64_t reserve_ahead = 1'000;
+
+// Clients write more often than this, or there are none to be disturbed.
+constexpr Duration sync_patience = std::chrono::milliseconds(32);
+
+/// Of a change that the engine had taken in. A disk that was too full for it says no_space, as does
+/// an engine that takes nothing in; but only then is it known that nothing happened.
+Error in_doubt(Error error) {
+  if (error.code == ErrorCode::no_space) error.code = ErrorCode::io;
+  return error;
+}
+
+/// A write that the engine did not take in.
+void count_refusal(Statistics& statistics, const Error& error) {
+  if (error.code == ErrorCode::busy) statistics.refusals[Refusal::bytes].add();
+  if (error.code == ErrorCode::no_space) statistics.refusals[Refusal::disk].add();
+}
+
+/// After a commit that failed, for then the engine has failed for good: what it did not take was
+/// not seen, whoever asks from now on.
+void fall_back(HomeState::ArcState& arc) {
+  arc.seen = arc.durable;
+  arc.synced = false;
+}
+
+}  // namespace
+
+/// A batch between submit() and the engine's acknowledgment.
+struct HomeCommitter::Commit {
+  Changes changes;
+  engine::Durability durability;
+  UniqueFunction<void(Status)> done;
+  std::uint64_t number = 0;
+};
+
+Status HomeCommitter::submit(Changes changes, engine::Durability durability,
+                             const asio::any_io_executor& executor,
+                             UniqueFunction<void(Status)> done) {
+  engine::Batch batch = batch_of(changes);
+  const Stamp reserve = reserve_stamps(batch);
+  const auto commit =
+      std::make_shared<Commit>(Commit{std::move(changes), durability, std::move(done)});
+  // Runs on the commit lane. The reference is moved on, so that the home loop releases the last.
+  auto acknowledged = [this, executor, held = commit](Result<engine::Sequence> result) mutable {
+    asio::post(executor, [this, own = std::move(held), outcome = std::move(result)] {
+      acknowledge(*own, outcome);
+    });
+  };
+  Status queued = parts_.db.commit(std::move(batch), durability, std::move(acknowledged));
+  if (!queued) {
+    if (parts_.statistics != nullptr) count_refusal(*parts_.statistics, queued.error());
+    commit->changes.return_dots();
+    return queued;
+  }
+  state_.reserved = std::max(state_.reserved, reserve);
+  commit->number = ++state_.commits;
+  for (Changed& change : commit->changes.all()) {
+    install(change);
+    ArcState& arc = state_.arcs[change.arc];
+    arc.synced = durability == engine::Durability::disk;
+    arc.last = commit->number;
+  }
+  return {};
+}
+
+void HomeCommitter::acknowledge(Commit& commit, const Result<engine::Sequence>& committed) {
+  for (const Changed& change : commit.changes.all()) installed(change, committed.has_value());
+  if (!committed) return commit.done(in_doubt(committed.error()));
+  // The log keeps the order.
+  if (commit.durability == engine::Durability::disk)
+    state_.synced_commits = std::max(state_.synced_commits, commit.number);
+  commit.done(Status());
+}
+
+Task<Status> HomeCommitter::commit(Changes changes, engine::Durability durability) {
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  auto start = [&](Reply<Status> reply) {
+    const auto done = std::make_shared<Reply<Status>>(std::move(reply));
+    const Status queued = submit(std::move(changes), durability, executor,
+                                 [done](Status status) { (*done)(std::move(status)); });
+    if (!queued) (*done)(queued);
+  };
+  auto waiting = await_reply<Status>(start);
+  co_return co_await std::move(waiting);
+}
+
+Task<Status> HomeCommitter::queue(ArcId id, engine::Batch batch, UniqueFunction<void()> install) {
+  bool queued = false;
+  DotSet seen;
+  std::uint64_t life = 0;
+  UniqueFunction<void()> on_queued = [&] {
+    queued = true;
+    if (install) install();
+    ArcState& arc = state_.arcs[id];
+    seen = arc.seen;
+    life = arc.lives;
+    arc.synced = true;
+    ++arc.pending;
+    ++arc.parts;
+  };
+  const Status durable = co_await committed(parts_.db, std::move(batch), engine::Durability::disk,
+                                            std::move(on_queued));
+  if (queued) {
+    --state_.arcs[id].pending;
+    --state_.arcs[id].parts;
+  }
+  std::vector<ArcId> told{id};
+  if (state_.arcs[id].halved) told = {id.half(0), id.half(1)};
+  if (queued && !durable)
+    for (const ArcId arc : told) fall_back(state_.arcs[arc]);
+  if (!durable) co_return durable;
+  // The log keeps the order: all that was queued before is durable as well.
+  for (const ArcId arc : told)
+    if (state_.arcs[arc].lives == life) state_.arcs[arc].durable.add(seen);
+  co_return Status();
+}
+
+Status HomeCommitter::queue_now(engine::Batch batch) {
+  const auto nobody_waits = [](Result<engine::Sequence>) {};
+  return parts_.db.commit(std::move(batch), engine::Durability::disk, nobody_waits);
+}
+
+// The log keeps the order: what a later commit brings to the disk it brings with all before it.
+Task<Status> HomeCommitter::sync(std::vector<ArcId> arcs) {
+  const std::uint64_t last = state_.commits;
+  const Instant patience = parts_.clock.now() + sync_patience;
+  while (state_.synced_commits < last && parts_.clock.now() < patience)
+    co_await sleep_until(parts_.clock, parts_.clock.now() + sync_patience / 8);
+  if (state_.synced_commits < last) {
+    const std::uint64_t now = state_.commits;
+    engine::Batch nothing;
+    Task<Status> syncing = committed(parts_.db, std::move(nothing), engine::Durability::disk);
+    const Status synced = co_await std::move(syncing);
+    if (!synced) co_return synced;
+    state_.synced_commits = std::max(state_.synced_commits, now);
+  }
+  for (const ArcId id : arcs) {
+    ArcState& arc = state_.arcs[id];
+    if (!arc.halved && arc.last <= state_.synced_commits) arc.synced = true;
+  }
+  co_return Status();
+}
+
+engine::Batch HomeCommitter::batch_of(const Changes& changes) const {
+  engine::Batch batch;
+  for (const Changed& change : changes.all()) {
+    put_key(batch, change.arc, change.key, change.draft.object);
+    if (change.newest)
+      batch.put(clocks_table, clock_key(change.arc),
+                encode_clock(change.draft.seen, state_.arcs.at(change.arc).parted));
+    for (const Dot& dot : change.draft.learned)
+      batch.put(changes_table, change_key(change.arc, dot), change.key->first);
+  }
+  return batch;
+}
+
+void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, const Keys::iterator& key,
+                            const Object& object) const {
+  put_name(batch, key->first, key->second.object, object);
+  if (object.empty()) {
+    batch.remove(data_table, key->first);
+  } else {
+    batch.put(data_table, key->first, encode_record(object));
+    const std::string place = key->second.object.empty() ? place_row(key->first) : std::string();
+    if (!place.empty() && !places_.contains(place))
+      batch.put(clocks_table, place, std::string_view());
+  }
+  const bool unsettled = !object.rest.empty();
+  if (unsettled && !key->second.unsettled)
+    batch.put(clocks_table, rest_key(arc, key->first), std::string());
+  if (!unsettled && key->second.unsettled) batch.remove(clocks_table, rest_key(arc, key->first));
+}
+
+/// Keeps the disk ahead of the stamps that are given out, so that a run whose wall clock was set
+/// back goes on behind those of the one before. Answers what is reserved once the batch is queued.
+/// Each run begins where the reserve of the last one ended, so that must not grow by restarts.
+Stamp HomeCommitter::reserve_stamps(engine::Batch& batch) const {
+  if (state_.stamps.last() <= state_.reserved) return state_.reserved;
+  const std::uint64_t last = state_.stamps.last().microseconds();
+  const std::uint64_t by_time = std::min(last, parts_.clock.wall()) + reserve_microseconds;
+  const Stamp reserve{std::max(last + reserve_ahead, by_time) << 10};
+  std::string value;
+  put_fixed(value, reserve.packed);
+  batch.put(clocks_table, stamp_key(parts_.loop), std::move(value));
+  return reserve;
+}
+
+/// The change is on its way to the disk: from now on it is the newest state.
+void HomeCommitter::install(Changed& change) {
+  ArcState& arc = state_.arcs[change.arc];
+  KeyState& state = change.key->second;
+  Draft& draft = change.draft;
+  change.life = arc.lives;
+  arc.grown = arc.grown || !draft.learned.empty();
+  if (change.newest) arc.seen = std::move(draft.seen);
+  if (state.object.empty() && !draft.object.empty())
+    if (const std::string place = place_row(change.key->first); !place.empty()) places_.add(place);
+  state.object = std::move(draft.object);
+  state.unsettled = !state.object.rest.empty();
+  if (state.unsettled) arc.unsettled = arc.new_rest = true;
+  arc.clock_row = true;
+  state.on_its_way.insert(state.on_its_way.end(), draft.learned.begin(), draft.learned.end());
+  ++state.pending;
+  ++arc.pending;
+  if (arc.watch != nullptr) arc.watch->note(change.key->first);
+}
+
+void HomeCommitter::installed(const Changed& change, bool durable) {
+  const std::vector<Dot>& learned = change.draft.learned;
+  KeyState& state = change.key->second;
+  --state.pending;
+  --state_.arcs[change.arc].pending;
+  std::erase_if(state.on_its_way,
+                [&](const Dot& dot) { return std::ranges::count(learned, dot) > 0; });
+  const auto tell = [&](ArcState& arc) {
+    if (!durable) return fall_back(arc);
+    if (arc.lives != change.life) return;
+    for (const Dot& dot : learned) arc.durable.add(dot);
+  };
+  // Where the arc was cut in two meanwhile the key's half is told; where the key's bucket has
+  // parted from others, both.
+  tell(state_.arcs[state.arc]);
+  if (state.arc != change.arc && !state_.arcs[change.arc].halved) tell(state_.arcs[change.arc]);
+}
+
+}  // namespace ouro::kv

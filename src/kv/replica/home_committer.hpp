@@ -1,0 +1,67 @@
+// Turns decided changes into engine batches, and tracks what is durable.
+#pragma once
+
+#include "base/function.hpp"
+#include "engine/db.hpp"
+#include "kv/replica/home_state.hpp"
+#include "kv/storage/known_places.hpp"
+#include "runtime/task.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Clock, object and dot log go to the engine in one atomic batch (R3). A change is installed in
+/// the HomeState when it is queued, and counts as durable when the engine acknowledges it (R7).
+class HomeCommitter {
+ public:
+  using Changes = HomeState::Changes;
+
+  explicit HomeCommitter(HomeState& state) : state_(state), parts_(state.parts) {}
+
+  /// Queues `changes`, which were decided without suspending since, and installs them. `done` is
+  /// called on `executor`, the home loop; an error there leaves the outcome unknown. If this
+  /// returns an error, nothing was queued and `done` is not called. The keys must be held until
+  /// then.
+  Status submit(Changes changes, engine::Durability durability,
+                const asio::any_io_executor& executor, UniqueFunction<void(Status)> done);
+  /// submit(), and waits for it.
+  Task<Status> commit(Changes changes, engine::Durability durability = engine::Durability::disk);
+
+  /// Durably commits a batch that may change any key of the arc. `install`, if given, updates the
+  /// HomeState as soon as the batch is queued.
+  Task<Status> queue(ArcId arc, engine::Batch batch, UniqueFunction<void()> install);
+  /// Queues a batch without waiting for it. A later batch reports a failure too.
+  Status queue_now(engine::Batch batch);
+  /// When this succeeds all that was let in of these arcs before is on the disk, whatever it asked
+  /// for. Nobody is in a hurry: mostly clients' writes bring it there before long, at no cost.
+  Task<Status> sync(std::vector<ArcId> arcs);
+
+  /// Adds the rows that change a held key to `object`.
+  void put_key(engine::Batch& batch, ArcId arc, const HomeState::Keys::iterator& key,
+               const Object& object) const;
+  /// Every stretch in which a bucket gets a key is noted anew (kv/storage/bucket_places.hpp): rows
+  /// may have gone since.
+  void forget_places() { places_ = KnownPlaces(); }
+
+ private:
+  using ArcState = HomeState::ArcState;
+  using KeyState = HomeState::KeyState;
+  using Keys = HomeState::Keys;
+  using Draft = HomeState::Draft;
+  using Changed = HomeState::Changed;
+  struct Commit;
+
+  engine::Batch batch_of(const Changes& changes) const;
+  Stamp reserve_stamps(engine::Batch& batch) const;
+  void install(Changed& change);
+  void installed(const Changed& change, bool durable);
+  void acknowledge(Commit& commit, const Result<engine::Sequence>& committed);
+
+  HomeState& state_;
+  const HomeParts& parts_;
+  KnownPlaces places_;  // where buckets have keys on this disk
+};
+
+}  // namespace ouro::kv

@@ -1,0 +1,200 @@
+#include "kv/replica/home_state.hpp"
+
+#include "base/check.hpp"
+#include "base/hash.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/retries.hpp"
+#include "kv/model/shown.hpp"
+
+#include <algorithm>
+#include <memory>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::size_t recent_max = 128;
+
+/// The dots of values that a later one stands before, where the last writer wins.
+std::vector<Dot> losers(const Object& object) {
+  std::vector<Dot> dots;
+  for (const Sibling* value : shown(object.live, cluster::Conflicts::siblings, 0))
+    dots.push_back(value->dot);
+  if (!dots.empty()) dots.erase(dots.begin());
+  return dots;
+}
+
+std::size_t bytes_of_values(const std::vector<Sibling>& values) {
+  std::size_t bytes = 0;
+  for (const Sibling& sibling : values) bytes += size_of(sibling);
+  return bytes;
+}
+
+}  // namespace
+
+bool overlap(ArcId a, ArcId b) {
+  const auto bits = std::min(a.bits, b.bits);
+  return a.arc >> (a.bits - bits) == b.arc >> (b.bits - bits);
+}
+
+std::size_t bytes_of(const Object& object) { return bytes_of_values(object.live); }
+std::size_t bytes_of(const Frame& frame) { return bytes_of_values(frame.live); }
+
+bool same(const Object& a, const Object& b) {
+  const auto alike = [](const Sibling& x, const Sibling& y) {
+    return x.dot == y.dot && x.removed == y.removed;
+  };
+  return a.rest == b.rest && std::ranges::equal(a.live, b.live, alike);
+}
+
+std::string named(ArcId arc) {
+  const bool own = arc.parent() != arc;
+  return "arc " + std::to_string(arc.arc) + (own ? " (family " : " (n = ") + std::to_string(arc.n) +
+         ")";
+}
+
+Error being_dropped(ArcId arc) {
+  return {ErrorCode::busy, named(arc) + " is being removed from this node: try again later"};
+}
+
+HomeState::HomeState(HomeParts borrowed)
+    : parts(borrowed), bits(parts.map.bits), repaired(parts.clock.wall()) {
+  check(parts.loop < parts.map.loops);
+}
+
+bool HomeState::at_home(ArcId arc) const { return parts.map.loop_of(arc) == parts.loop; }
+
+bool HomeState::dropping(ArcId arc) const {
+  const auto at = arcs.find(arc);
+  return at != arcs.end() && at->second.dropping;
+}
+
+std::vector<ArcId> HomeState::drops() const {
+  std::vector<ArcId> ids;
+  for (const auto& [id, arc] : arcs)
+    if (arc.dropping && !arc.halved) ids.push_back(id);
+  return ids;
+}
+
+std::vector<ArcId> HomeState::stored_arcs() const {
+  std::vector<ArcId> ids;
+  for (const auto& [id, arc] : arcs)
+    if (!arc.halved && (arc.clock_row || !arc.passed.empty() || arc.dropping)) ids.push_back(id);
+  return ids;
+}
+
+bool HomeState::settled(ArcId id) const {
+  const auto arc = arcs.find(id);
+  return arc == arcs.end() || (!arc->second.unsettled && arc->second.passed.empty());
+}
+
+bool HomeState::log_is_whole(ArcId arc) const {
+  return cut_is_done(arc) && !owes_marks(arc) && !owes_marks(arc.parent());
+}
+
+bool HomeState::cut_is_done(ArcId arc) const {
+  return std::ranges::none_of(halved, [arc](ArcId cut) {
+    return cut.n == arc.n && cut.bits < arc.bits && arc.arc >> (arc.bits - cut.bits) == cut.arc;
+  });
+}
+
+bool HomeState::owes_marks(ArcId id) const {
+  const auto arc = arcs.find(id);
+  return arc != arcs.end() && arc->second.marks_parted < arc->second.parted;
+}
+
+std::optional<ArcId> HomeState::parted_from(ArcId arc, std::string_view data_key) const {
+  if (partings == 0) return std::nullopt;
+  const auto at = arcs.find(arc);
+  if (at == arcs.end() || at->second.parted == 0) return std::nullopt;
+  return parted(*parts.metadata->view(), arc, data_key);
+}
+
+cluster::Conflicts HomeState::conflicts_of(std::string_view data_key) const {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key || parts.metadata == nullptr) return cluster::Conflicts::siblings;
+  return parts.metadata->view()->bucket(key->bucket, key->generation).conflicts;
+}
+
+DotSet HomeState::fold_passed(const ArcState& arc, const std::string& key, Object& object) {
+  if (arc.passed.empty()) return {};
+  DotSet passed = arc.passed.dead_for(key);
+  object.rest.add(passed.difference(arc.seen));
+  return passed;
+}
+
+// Dots that are known to belong to other keys say nothing about this one: a frame that leaves them
+// out has the same effect on the key and does not make the receiver remember dots that it never
+// needs.
+DotSet HomeState::without_others(const ArcState& arc, const std::string& key, DotSet dots) {
+  const std::uint64_t own = hash64(key);
+  DotSet others;
+  Interval run;  // of others' dots, which were minted one after the other
+  for (const auto& [dot, owner] : arc.recent) {
+    if (owner == own) continue;
+    const bool goes_on = run.last != 0 && dot.actor == run.actor && dot.counter == run.last + 1;
+    if (run.last != 0 && !goes_on) others.add(run);
+    run = {dot.actor, goes_on ? run.first : dot.counter, dot.counter};
+  }
+  if (run.last != 0) others.add(run);
+  dots.subtract(others);
+  return dots;
+}
+
+void HomeState::note_minted(ArcState& arc, Dot dot, const std::string& key) {
+  arc.recent.emplace_back(dot, hash64(key));
+  if (arc.recent.size() > recent_max) arc.recent.pop_front();
+}
+
+/// Replicas may hear of the two in any order, and of the receipt after it was forgotten. So it is a
+/// delete like any other, with a dot of its own: who has that has its effect. Each replica may make
+/// one.
+std::optional<Dot> HomeState::remove_replaced(ArcState& arc, const std::string& key, Object& object,
+                                              DotSet& seen) {
+  const DotSet replaced = replaced_attempts(object.live, parts.clock.wall());
+  if (replaced.empty() || (parts.fence != nullptr && !parts.fence->may_mint())) return std::nullopt;
+  const std::uint64_t last = std::max(arc.counter, seen.last_counter(parts.self));
+  if (last == counter_max) return std::nullopt;
+  arc.counter = last + 1;
+  const Dot dot{parts.self, arc.counter};
+  coordinate_remove(object, seen, dot, replaced);
+  note_minted(arc, dot, key);
+  return dot;
+}
+
+void HomeState::count(const std::string& data_key, const Object& before, const Object& after,
+                      const Change& change) const {
+  if (parts.statistics == nullptr) return;
+  parts.statistics->cut_by_merge.add(change.cut);
+  if (after.live.size() < 2 || !counts_losers(data_key)) return;
+  const std::vector<Dot> known = losers(before);
+  for (const Dot& dot : losers(after))
+    if (std::ranges::find(known, dot) == known.end()) parts.statistics->lww_discarded.add();
+}
+
+/// Of all replicas of a key one counts the values that lose there: the first whose copy is whole.
+/// So each is counted once, whoever coordinated it and on whatever way it comes.
+bool HomeState::counts_losers(std::string_view data_key) const {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key || conflicts_of(data_key) != cluster::Conflicts::lww) return false;
+  const std::shared_ptr<const cluster::View> view = parts.metadata->view();
+  const cluster::Replicas replicas =
+      view->replicas(view->arc_of(key->token), view->bucket(key->bucket, key->generation).family());
+  return !replicas.reads.empty() && replicas.reads.front() == parts.self.node;
+}
+
+Error HomeState::too_busy() const {
+  if (parts.statistics != nullptr) parts.statistics->refusals[Refusal::writes].add();
+  return {ErrorCode::busy, "too many writes are in progress on this node: try again later"};
+}
+
+void HomeState::expect_stream_row(ArcState& arc) {
+  if (std::exchange(arc.stream_row, true)) return;
+  parts.reader.stream_rows_changed(1);
+}
+
+void HomeState::release_stream_row(ArcState& arc) {
+  if (!arc.passed.empty() || !std::exchange(arc.stream_row, false)) return;
+  parts.reader.stream_rows_changed(-1);
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,355 @@
+#include "kv/replica/key_writer.hpp"
+
+#include "base/check.hpp"
+#include "kv/model/shown.hpp"
+#include "runtime/reply.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// Does the frame bring what this replica had missed? One that names no write is the state that a
+/// read has found.
+bool repairs(const AddressedFrame& told, const Object& before, const Object& after) {
+  return (told.late || told.frame.names.empty()) && !same(before, after);
+}
+
+Error begun_too_late() {
+  return {ErrorCode::timeout, "the request timed out before the write was started"};
+}
+
+/// Of a write whose key could not be read: it was not begun, which error io would leave open.
+Error not_begun(Error error) {
+  if (error.code == ErrorCode::io) error.code = ErrorCode::corruption;
+  return error;
+}
+
+}  // namespace
+
+/// What is common to a write and a frame.
+struct KeyWriter::Member {
+  ArcId arc;
+  Epoch epoch = never_stale;
+  Instant deadline;
+  engine::Durability durability = engine::Durability::disk;
+  std::size_t bytes = 0;     ///< Of the values that it brings.
+  std::optional<Hold> hold;  ///< Empty if nothing is stored here, and once the member has ended.
+  Status status;
+  bool announced = false;  ///< A write: reported when it was queued.
+  bool repairs = false;    ///< A frame: it brings what this replica had missed.
+};
+
+/// Lives in the coroutine that waits for it.
+class KeyWriter::Group {
+ public:
+  explicit Group(std::size_t size) : members(size), open(size) {}
+  virtual ~Group() = default;
+
+  /// Checks a member before the gate does.
+  virtual Status precheck(const Member& /*member*/) { return {}; }
+  /// Returns whether the member has added a change.
+  virtual Result<bool> decide(std::size_t index, Changes& changes) = 0;
+  virtual void queued(std::span<const std::size_t> /*indexes*/) {}
+  /// Their status is final.
+  virtual void ended(std::span<const std::size_t> indexes) = 0;
+
+  std::vector<Member> members;
+  std::size_t open;  ///< Members that have not ended.
+  asio::any_io_executor executor;
+};
+
+class KeyWriter::WriteGroup final : public Group {
+ public:
+  WriteGroup(KeyWriter& writer, std::vector<LocalWrite> writes, ProgressHandler progress)
+      : Group(writes.size()),
+        writer_(writer),
+        writes_(std::move(writes)),
+        progress_(std::move(progress)),
+        results_(writes_.size()) {
+    for (std::size_t i = 0; i < writes_.size(); ++i) {
+      LocalWrite& write = writes_[i];
+      Member& member = members[i];
+      member.arc = write.arc;
+      member.epoch = write.epoch;
+      member.deadline = write.deadline;
+      member.durability = write.terms.durability;
+      if (write.elsewhere) continue;
+      member.bytes = write.value ? size_of(*write.value) : 0;
+      member.hold.emplace(writer.state_, std::move(write.data_key));
+    }
+  }
+
+  // Unlike the gate's busy, this error makes the origin try every other replica.
+  Status precheck(const Member& member) override {
+    return member.hold ? writer_.parts_.reader.rebuilding().check(member.arc) : Status();
+  }
+
+  Result<bool> decide(std::size_t index, Changes& changes) override {
+    const std::optional<Hold>& hold = members[index].hold;
+    Result<Coordinated> result =
+        hold ? writer_.rules_.write_key(writes_[index], hold->key(), changes)
+             : writer_.rules_.coordinate_elsewhere(writes_[index]);
+    if (!result) return result.error();
+    results_[index] = std::move(*result);
+    return hold.has_value();
+  }
+
+  void queued(std::span<const std::size_t> indexes) override {
+    std::vector<WriteProgress> reports;
+    for (const std::size_t i : indexes) {
+      // While a part is pending, the frame vouches for what is not durable yet.
+      if (!writes_[i].replicated || writer_.state_.arcs[writes_[i].arc].parts != 0) continue;
+      members[i].announced = true;
+      reports.reserve(indexes.size());
+      reports.push_back({i, std::exchange(results_[i], std::nullopt)});
+    }
+    if (!reports.empty()) progress_(std::move(reports));
+  }
+
+  void ended(std::span<const std::size_t> indexes) override {
+    std::vector<WriteProgress> reports;
+    reports.reserve(indexes.size());
+    for (const std::size_t i : indexes) {
+      const Status& status = members[i].status;
+      if (!status) results_[i].reset();
+      reports.push_back({i, std::move(results_[i]), status, members[i].announced});
+    }
+    progress_(std::move(reports));
+  }
+
+ private:
+  KeyWriter& writer_;
+  std::vector<LocalWrite> writes_;
+  ProgressHandler progress_;
+  std::vector<std::optional<Coordinated>> results_;  // until they are reported
+};
+
+class KeyWriter::FrameGroup final : public Group {
+ public:
+  FrameGroup(KeyWriter& writer, std::vector<AddressedFrame> frames, engine::Durability durability)
+      : Group(frames.size()), writer_(writer), frames_(std::move(frames)) {
+    for (std::size_t i = 0; i < frames_.size(); ++i) {
+      Member& member = members[i];
+      member.arc = frames_[i].arc;
+      member.epoch = frames_[i].epoch;
+      member.deadline = frames_[i].deadline;
+      member.durability = durability;
+      member.bytes = bytes_of(frames_[i].frame);
+      member.hold.emplace(writer.state_, std::move(frames_[i].data_key));
+    }
+  }
+
+  Result<bool> decide(std::size_t index, Changes& changes) override {
+    Member& member = members[index];
+    const AddressedFrame& told = frames_[index];
+    const auto key = member.hold->key();
+    if (!writer_.rules_.merge_frame(told.arc, key, told.frame, member.durability, changes))
+      return false;
+    member.repairs = repairs(told, key->second.object, changes.all().back().draft.object);
+    return true;
+  }
+
+  void ended(std::span<const std::size_t> indexes) override {
+    for (const std::size_t i : indexes)
+      if (members[i].status && members[i].repairs)
+        writer_.state_.repaired.note(members[i].hold->key()->first, writer_.parts_.clock.wall());
+  }
+
+ private:
+  KeyWriter& writer_;
+  std::vector<AddressedFrame> frames_;
+};
+
+/// Held by everything that works for a group. `done` owns the coroutine in which the group lives.
+struct KeyWriter::Run {
+  Group& group;
+  std::shared_ptr<Reply<bool>> done;
+};
+
+/// Where a batch ends.
+struct KeyWriter::Cut {
+  std::size_t end = 0;
+  bool full = false;  ///< Because of batch_bytes_max.
+};
+
+Task<void> KeyWriter::coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress) {
+  WriteGroup group(*this, std::move(writes), std::move(progress));
+  co_await process(group);
+}
+
+Task<Result<Coordinated>> KeyWriter::coordinate(LocalWrite write) {
+  Result<Coordinated> result = Coordinated();
+  ProgressHandler progress = [&result](std::vector<WriteProgress> reports) {
+    WriteProgress& report = reports.front();
+    if (report.coordinated) result = std::move(*report.coordinated);
+    if (report.status && !*report.status) result = report.status->error();
+  };
+  std::vector<LocalWrite> one;
+  one.push_back(std::move(write));
+  co_await coordinate_all(std::move(one), std::move(progress));
+  co_return result;
+}
+
+Task<std::vector<Status>> KeyWriter::apply_all(std::vector<AddressedFrame> frames,
+                                               engine::Durability durability) {
+  FrameGroup group(*this, std::move(frames), durability);
+  co_await process(group);
+  std::vector<Status> statuses;
+  statuses.reserve(group.members.size());
+  for (Member& member : group.members) statuses.push_back(std::move(member.status));
+  co_return statuses;
+}
+
+Task<Status> KeyWriter::apply(AddressedFrame told, engine::Durability durability) {
+  std::vector<AddressedFrame> one;
+  one.push_back(std::move(told));
+  const std::vector<Status> statuses = co_await apply_all(std::move(one), durability);
+  co_return statuses.front();
+}
+
+Task<void> KeyWriter::process(Group& group) {
+  const std::size_t size = group.members.size();
+  if (size == 0) co_return;
+  if (state_.under_way + size > HomeState::under_way_max) {
+    for (std::size_t i = 0; i < size; ++i) {
+      group.members[i].status = state_.too_busy();
+      group.ended(std::span(&i, 1));
+    }
+    co_return;
+  }
+  const UnderWay counted(state_, size);
+  group.executor = co_await asio::this_coro::executor;
+  auto start = [this, &group, size](Reply<bool> reply) {
+    advance({group, std::make_shared<Reply<bool>>(std::move(reply))}, 0, size);
+  };
+  auto waiting = await_reply<bool>(start);
+  co_await std::move(waiting);
+}
+
+/// Queues the members from `begin` to `end`, in as few batches as possible.
+void KeyWriter::advance(const Run& run, std::size_t begin, std::size_t end) {
+  while (begin < end) {
+    const std::uint64_t partings = state_.partings;
+    const unsigned bits = state_.bits;
+    const Cut cut = admit(run.group, begin, end);
+    // Admitting one member has cut or parted arcs, which may include those of earlier members.
+    if (state_.partings != partings || state_.bits != bits) continue;
+    if (commit(run, begin, cut, end) && cut.full) return;
+    begin = cut.end;
+  }
+}
+
+/// Loads and admits the members of the next batch, which are at least one, and sets their status.
+KeyWriter::Cut KeyWriter::admit(Group& group, std::size_t begin, std::size_t end) {
+  const std::uint64_t batch = ++batches_;
+  const Instant now = parts_.clock.now();
+  std::size_t bytes = 0;
+  for (std::size_t i = begin; i < end; ++i) {
+    Member& member = group.members[i];
+    member.status = admit(group, member, now);
+    if (!member.status || !member.hold) continue;
+    HomeState::KeyState& key = member.hold->key()->second;
+    if (std::exchange(key.batch, batch) == batch) return {i, false};
+    const std::size_t stored = member.bytes + bytes_of(key.object);
+    if (bytes > 0 && bytes + stored > batch_bytes_max) return {i, true};
+    bytes += stored;
+  }
+  return {end, false};
+}
+
+Status KeyWriter::admit(Group& group, Member& member, Instant now) {
+  if (now >= member.deadline) return begun_too_late();
+  if (member.hold)
+    if (const Status loaded = gate_.load_now(member.arc, member.hold->key()); !loaded)
+      return not_begun(loaded.error());
+  if (Status fit = group.precheck(member); !fit) return fit;
+  // After loading, not before: a change that a clock read on this loop does not show is not let in.
+  return gate_.admit(member.arc, member.epoch);
+}
+
+/// Decides and queues the batch from `begin` to `cut`. Returns whether anything was queued. If the
+/// batch is full, its completion then continues with the members up to `end`.
+bool KeyWriter::commit(const Run& run, std::size_t begin, Cut cut, std::size_t end) {
+  Group& group = run.group;
+  Changes changes(state_);
+  changes.reserve(cut.end - begin);
+  auto durability = engine::Durability::memory;
+  std::vector<std::size_t> changed, ended, cold;
+  changed.reserve(cut.end - begin);
+  for (std::size_t i = begin; i < cut.end; ++i) {
+    Member& member = group.members[i];
+    if (!member.status) {
+      (member.status.error().code == ErrorCode::would_block ? cold : ended).push_back(i);
+      continue;
+    }
+    const Result<bool> changes_key = group.decide(i, changes);
+    if (!changes_key) member.status = changes_key.error();
+    (changes_key && *changes_key ? changed : ended).push_back(i);
+    if (changes_key && *changes_key) durability = std::max(durability, member.durability);
+  }
+  auto done = [this, run, changed, next = cut.full ? cut.end : end, end](const Status& status) {
+    for (const std::size_t i : changed) run.group.members[i].status = status;
+    finish(run, changed);
+    advance(run, next, end);
+  };
+  Status queued;
+  if (!changed.empty())
+    queued = committer_.submit(std::move(changes), durability, group.executor, std::move(done));
+  if (queued) {
+    group.queued(changed);
+  } else {
+    for (const std::size_t i : changed) group.members[i].status = queued;
+    finish(run, changed);
+  }
+  finish(run, ended);
+  // Last, because a spawned coroutine may start at once.
+  for (const std::size_t i : cold)
+    asio::co_spawn(group.executor, load(run, i),
+                   [](const std::exception_ptr& escaped) { check(escaped == nullptr); });
+  return queued && !changed.empty();
+}
+
+Task<void> KeyWriter::load(Run run, std::size_t index) {
+  Member& member = run.group.members[index];
+  const Status loaded = co_await gate_.load_key(member.arc, member.hold->key(), member.deadline);
+  if (loaded) {
+    advance(run, index, index + 1);
+  } else {
+    member.status = not_begun(loaded.error());
+    finish(run, std::span(&index, 1));
+  }
+}
+
+void KeyWriter::finish(const Run& run, std::span<const std::size_t> ended) {
+  if (ended.empty()) return;
+  run.group.ended(ended);
+  for (const std::size_t i : ended) run.group.members[i].hold.reset();
+  run.group.open -= ended.size();
+  if (run.group.open == 0) (*run.done)(true);
+}
+
+Task<Status> KeyWriter::expire(ArcId arc_id, std::string data_key, WallTime now) {
+  if (state_.under_way >= HomeState::under_way_max) co_return state_.too_busy();
+  const UnderWay counted(state_);
+  const Hold hold(state_, std::move(data_key));
+  const Status loaded = co_await gate_.load_key(arc_id, hold.key());
+  if (!loaded) co_return loaded;
+  if (const Status in = gate_.part(arc_id); !in) co_return in;
+  if (state_.dropping(arc_id) || state_.parted_from(arc_id, hold.key()->first)) co_return Status();
+  Draft draft{hold.key()->second.object, state_.arcs[arc_id].seen, {}};
+  const std::size_t dropped =
+      drop_expired(draft.object, state_.conflicts_of(hold.key()->first), now);
+  if (dropped == 0) co_return Status();
+  if (parts_.statistics != nullptr) parts_.statistics->expired.add(dropped);
+  // Not synced: what is forgotten with the power has expired all the same.
+  Changes changes(state_);
+  changes.add(arc_id, hold.key(), std::move(draft));
+  co_return co_await committer_.commit(std::move(changes), engine::Durability::os);
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,131 @@
+// The replica's side of moving an arc: merging streams, reporting clocks and dropping data. See
+// docs/internals/transfers.md.
+#pragma once
+
+#include "base/function.hpp"
+#include "kv/replica/arc_gate.hpp"
+#include "kv/replica/home_committer.hpp"
+#include "kv/replica/home_state.hpp"
+#include "runtime/task.hpp"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// What another replica holds of a key, merged as a part of many (R12, R13).
+struct KeyFrame {
+  std::string data_key;
+  Frame frame;
+};
+
+/// Frames to be merged in one atomic batch.
+struct StreamPart {
+  ArcId arc;
+  std::vector<KeyFrame> frames;  ///< Ascending by key, each once.
+  /// The frames are all keys that a replica with this clock has there; any other key is absent.
+  std::optional<Stretch> passed;
+  std::vector<std::string> local_keys;  ///< With `passed`: the keys this node durably had there.
+  Epoch epoch = never_stale;            ///< At which the replica was first asked for them.
+};
+
+class StreamMerger {
+ public:
+  StreamMerger(HomeState& state, HomeCommitter& committer, ArcGate& gate)
+      : state_(state), parts_(state.parts), committer_(committer), gate_(gate) {}
+
+  /// The arc's clock, once it is durable (R7). It covers every operation that was let in before the
+  /// call. Error busy, if the fence of the arc is not at `fence` yet; stale_epoch if it is past it.
+  /// fence 0: whatever it is.
+  Task<Result<DotSet>> durable_clock(ArcId arc, Epoch fence = 0);
+
+  /// The arc's clock as reads see it: durable (R7), perhaps behind what is under way. Does not
+  /// wait. Errors: busy while the arc is being dropped, would_block if only the disk knows.
+  Result<DotSet> visible_clock(ArcId arc) const;
+
+  /// Notes which keys of a stretch change while it lives, for merge_part(). Only one for an arc.
+  class Watch;
+
+  /// Merges all frames and nothing but them in one durable batch; with `passed` also the absence of
+  /// all other keys there, and the end of the stream adopts the clock (R13). The stretch must begin
+  /// at the arc's next() and be watched since before `local_keys` was read. Error stale_epoch if
+  /// the arc is not writable here any more; busy while it is being dropped; corruption if this node
+  /// cannot read some of the keys: without `passed` all others are merged then.
+  Task<Status> merge_part(StreamPart part, const Watch* watch);
+
+  /// How far a stream of the arc has come. Valid until the next await.
+  const Passed& passed(ArcId arc);
+  /// R17: this node has lost some of what the clock claims. The arc must then be streamed anew.
+  Task<Status> forget_clock(ArcId arc);
+
+  /// While it lives and holds() no other N has data in the same stretch of keys, nor gets any: its
+  /// changes are answered busy. For removing the whole stretch at once.
+  class Alone;
+
+  /// The removal of an arc begins: its clock goes, durably, and nothing is let in until
+  /// finish_drop(), a restart included. Error invalid_argument while the arc is writable here.
+  /// Counters of this run go on where they were: no dot is minted twice.
+  Task<Status> begin_drop(ArcId arc);
+  /// Durably removes rows of an arc that is being dropped.
+  Task<Status> remove_rows(ArcId arc, engine::TableId table, std::vector<std::string> keys);
+  Task<Status> finish_drop(ArcId arc);
+
+  /// Forgets what streams passed over as far as the clock covers it by now.
+  Task<void> settle_streams(ArcId arc);
+
+ private:
+  using ArcState = HomeState::ArcState;
+  using KeyState = HomeState::KeyState;
+  using Keys = HomeState::Keys;
+  using Hold = HomeState::Hold;
+  struct PartDraft;
+  using Holds = std::map<std::string_view, std::unique_ptr<Hold>>;
+
+  Task<Status> hold_changed(const StreamPart& part, const Watch* watch, Holds& holds,
+                            Status& unread);
+  PartDraft merge_frames(ArcState& arc, const StreamPart& part, const Holds& holds);
+  Task<Status> commit_part(StreamPart part, Holds& holds);
+  static void install_part(ArcState& arc, PartDraft& draft);
+  Task<Status> replace_passed(ArcId arc, Passed passed);
+  static void forget(ArcState& arc, bool clock_row);
+
+  HomeState& state_;
+  const HomeParts& parts_;
+  HomeCommitter& committer_;
+  ArcGate& gate_;
+};
+
+/// Borrows the merger's state; made and destroyed on its loop.
+class StreamMerger::Alone {
+ public:
+  Alone(StreamMerger& merger, ArcId arc);
+  ~Alone() { state_.alone.erase(arc_); }
+  Alone(const Alone&) = delete;
+  Alone& operator=(const Alone&) = delete;
+  bool holds() const { return state_.alone.contains(arc_); }
+
+ private:
+  HomeState& state_;
+  ArcId arc_;
+};
+
+/// Borrows the merger's state; made and destroyed on its loop.
+class StreamMerger::Watch {
+ public:
+  Watch(StreamMerger& merger, ArcId arc, std::string start, std::string end);
+  ~Watch();
+  Watch(const Watch&) = delete;
+  Watch& operator=(const Watch&) = delete;
+  const std::set<std::string>& changed() const { return changed_.keys; }
+
+ private:
+  HomeState& state_;
+  ArcId arc_;
+  HomeState::ChangedKeys changed_;
+};
+
+}  // namespace ouro::kv

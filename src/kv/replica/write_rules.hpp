@@ -1,0 +1,44 @@
+// What a client's write, or another replica's frame, does to a key at its home.
+#pragma once
+
+#include "kv/replica/home_state.hpp"
+#include "kv/replica/local_write.hpp"
+
+#include <string>
+
+namespace ouro::kv {
+
+/// Decides over the newest state of a key that is loaded and admitted, without I/O. Nothing may
+/// suspend until the changes are committed, so that the state cannot change under the decision.
+class WriteRules {
+ public:
+  using Changes = HomeState::Changes;
+  using Keys = HomeState::Keys;
+
+  explicit WriteRules(HomeState& state) : state_(state), parts_(state.parts) {}
+
+  /// Adds the effect of `write` to `changes`, and takes its value. For errors see
+  /// KeyWriter::coordinate_all().
+  Result<Coordinated> write_key(LocalWrite& write, Keys::iterator key, Changes& changes);
+  /// The same for LocalWrite::elsewhere, which changes nothing here.
+  Result<Coordinated> coordinate_elsewhere(LocalWrite& write);
+  /// Merges the frame over the newest state. False: nothing is new, and what is known is durable.
+  bool merge_frame(ArcId arc, Keys::iterator key, const Frame& frame, engine::Durability durability,
+                   Changes& changes);
+
+ private:
+  using ArcState = HomeState::ArcState;
+  using KeyState = HomeState::KeyState;
+  using Draft = HomeState::Draft;
+
+  Status begin(LocalWrite& write) const;
+  Result<Coordinated> decide(LocalWrite& write, const std::string& data_key, const KeyState& key,
+                             Draft& draft);
+  void date(Sibling& value, const Object& object, const LocalWrite& write);
+  void replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write);
+
+  HomeState& state_;
+  const HomeParts& parts_;
+};
+
+}  // namespace ouro::kv

@@ -51,7 +51,7 @@ class StrongBackupTest(BackupTest):
         self.addCleanup(demo.stop)
         source = demo.start().nodes[0]
         self.create(source, "bank", shards=4)
-        fill(source, "bank", 500, "x" * 20_000)  # several pages and chunks
+        fill(source, "bank", 500, "x" * 15_000)  # several pages and chunks
         for account in ACCOUNTS:
             self.assertEqual(source.put(account, "0", bucket="bank").status, 201)
         transfers = self.transfer_until_cleanup(source.clone())

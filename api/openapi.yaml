@@ -627,6 +627,7 @@ paths:
       parameters:
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
+        - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
         "200":

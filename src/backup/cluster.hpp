@@ -44,6 +44,7 @@ struct RecordBatch {
   std::uint64_t generation = 0;
   std::string_view records{};
   bool repeated = false;  ///< Some of the keys may have been written already.
+  bool append = false;    ///< The values become siblings of those that their keys have.
 };
 
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).

@@ -128,8 +128,8 @@ class HttpCluster final : public Cluster {
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {
     const std::string target =
-        fmt::format("{}?generation={}{}", bucket_path("records", batch.bucket), batch.generation,
-                    batch.repeated ? "&repeated=1" : "");
+        fmt::format("{}?generation={}{}{}", bucket_path("records", batch.bucket), batch.generation,
+                    batch.repeated ? "&repeated=1" : "", batch.append ? "&append=1" : "");
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),
         [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });

@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 
 namespace ouro::backup {
 
@@ -197,8 +198,14 @@ struct MemoryCluster final : Cluster {
         return Error{ErrorCode::io, "value_too_large"};
       for (RecordIterator each(batch.records); each.next(); ++keys_written) {
         std::string& stored = to.records[hash64(each.record().key)];
-        if (batch.repeated) stored.clear();
-        stored += each.encoded();  // a blind second write can leave a sibling
+        BackupRecord record = each.record();
+        const std::string before = std::exchange(stored, {});
+        // A blind second write can leave a sibling.
+        if (RecordIterator old(before); (batch.append || !batch.repeated) && old.next())
+          record.values.insert(record.values.end(), old.record().values.begin(),
+                               old.record().values.end());
+        append_record(stored, record);
+        values_per_write = std::max(values_per_write, each.record().values.size());
       }
       return std::uint64_t{0};
     });
@@ -212,7 +219,7 @@ struct MemoryCluster final : Cluster {
   std::string access = "{}";
   std::vector<std::string> down;
   bool encrypts = false;
-  std::size_t keys_read = 0, keys_written = 0;
+  std::size_t keys_read = 0, keys_written = 0, values_per_write = 0;
 };
 
 /// A source with a small, a large and an empty bucket; an empty target; and a destination.

@@ -1,4 +1,5 @@
 #include "backup/operations/restore_plan.hpp"
+#include "runtime/record_parts.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
 
@@ -120,6 +121,28 @@ TEST_CASE("a fault at any step of a restore is repaired by repeating the command
       if (!finished) REQUIRE(world.restore(replacing()).has_value());
       REQUIRE(world.target.buckets["ledger"].era > world.source.era);
       REQUIRE(world.target.contents() == world.source.contents());
+    }
+  }
+}
+
+TEST_CASE("a key with many siblings is restored in parts, and no fault duplicates one") {
+  const std::string letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMN";
+  BackupRecord record{"crowded", {}};
+  for (const char& letter : letters) record.values.push_back({"a/b", "", 0, {&letter, 1}});
+  for (const Fault fault : {Fault::crash, Fault::one_timeout}) {
+    bool reached = true;
+    for (int step = 0; reached; ++step) {
+      CAPTURE(step);
+      BackupWorld world;
+      world.source.buckets.erase("large");
+      append_record(world.source.buckets["small"].records[hash64(record.key)], record);
+      REQUIRE(world.create().has_value());
+      inject(world, fault, step, reached);
+      const bool finished = world.restore().has_value();
+      world.heal();
+      if (!finished) REQUIRE(world.restore(replacing()).has_value());
+      REQUIRE(world.target.contents() == world.source.contents());
+      REQUIRE(world.target.values_per_write == record_part_values_max);
     }
   }
 }

@@ -126,6 +126,10 @@ class OnlineBackupTest(BackupTest):
         for query in ("", "?repeated=1"):
             self.assertEqual(node.ask("POST", f"/v1/backup/records/b{query}", record).json()["restored"], 1)
         self.assertEqual([value["value"] for value in contents(node, "b")[encoded(b"k")]], ["new", "old"])
+        for query in ("", "?append=1"):
+            self.assertEqual(node.ask("POST", f"/v1/backup/records/parts{query}", record).status, 200)
+        self.assertEqual([value["value"] for value in contents(node, "parts")[encoded(b"k")]], 2 * ["new", "old"])
+        self.assertEqual(node.ask("DELETE", "/v1/backup/buckets/parts").status, 204)
         self.assertEqual(node.ask("POST", "/v1/backup/records/b", b"\x01x\x01\x00\x00\x01\x00").json()["expired"], 1)
         self.assertTrue(node.ask("GET", "/v1/backup/records/b").body.endswith(record))
         self.assertEqual(node.ask("GET", "/v1/backup").json()["nodes"], 1)

@@ -126,13 +126,13 @@ class StrongDiskTest(unittest.TestCase):
         self.fill(node)
 
         def change_long_keys(op, **fields):
-            for first in range(0, 800, 100):
+            for first in range(0, 500, 100):
                 ops = [{"op": op, "key": f"{number:04000}", **fields} for number in range(first, first + 100)]
                 answer = node.ask("POST", "/v1/txn/s", json.dumps({"then": ops}))
                 self.assertEqual(answer.status, 200, answer)
 
         change_long_keys("put", value="v")
-        self.fill_disk(server, disk, RESERVE // 2)
+        self.fill_disk(server, disk, RESERVE * 3 // 4)
         change_long_keys("delete")  # more than a follower may take from the reserve
         self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
 

@@ -25,6 +25,7 @@ constexpr Duration backup_request_time = std::chrono::seconds(30);
 struct BackupQuery {
   kv::RangeRead range{};
   bool repeated = false;
+  bool append = false;
   bool empty = false;
 };
 
@@ -41,7 +42,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       continue;
     }
     const bool is_token = name == "first" || name == "last";
-    const bool is_flag = name == "repeated" || name == "empty";
+    const bool is_flag = name == "repeated" || name == "append" || name == "empty";
     std::uint64_t number = 0;
     const char* const end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number, is_token ? 16 : 10);
@@ -50,7 +51,9 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       return bad_parameter(name + (is_token ? " must be a token in hexadecimal" : wanted));
     }
     if (is_token) (name == "first" ? range.first : range.last) = number;
-    if (is_flag) (name == "repeated" ? query.repeated : query.empty) = number == 1;
+    if (name == "repeated") query.repeated = number == 1;
+    if (name == "append") query.append = number == 1;
+    if (name == "empty") query.empty = number == 1;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
   }
@@ -181,8 +184,9 @@ Task<HttpResponse> post_backup_records(Call call) {
   const Services& with = call.services;
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  RestoreBatch batch{call.name.bucket,  std::move(call.request.body), {}, query->repeated,
-                     with.clock.wall(), query->range.deadline};
+  RestoreBatch batch{
+      call.name.bucket,  std::move(call.request.body), {}, query->repeated, query->append,
+      with.clock.wall(), query->range.deadline};
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_generation(with, query->range);

@@ -1,11 +1,9 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
 #include "kv/model/context.hpp"
-#include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace ouro::api {
@@ -24,56 +22,31 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   return put;
 }
 
-/// Whether the stored values are the record's oldest ones, and not yet all of them.
-bool is_partly_restored(const std::vector<kv::FoundValue>& stored, const BackupRecord& record) {
-  const auto same = [](const kv::FoundValue& found, const RecordValue& value) {
-    return found.value.view() == value.bytes && found.content_type == value.content_type &&
-           found.meta == value.meta && found.expires == value.expires;
-  };
-  return !stored.empty() && stored.size() < record.values.size() &&
-         std::equal(stored.rbegin(), stored.rend(), record.values.rbegin(), same);
-}
-
-/// Below feature level 2, replicas apply the limits of client writes to restored values too.
-std::optional<Problem> problem_with_siblings(const cluster::View& view, const RestoreBatch& batch) {
-  if (view.feature_level() >= 2) return std::nullopt;
-  for (const BackupRecord& record : batch.records) {
-    std::size_t size = record.values.size() * kv::size_of(kv::Sibling());
-    for (const RecordValue& value : record.values)
-      size += value.bytes.size() + value.content_type.size() + value.meta.size();
-    if (record.values.size() > view.bucket(batch.bucket).siblings_max ||
-        size > kv::siblings_size_max)
-      return Problem(422, "refused",
-                     "a key has more siblings than a client may write; storing it needs feature "
-                     "level 2, so finish the upgrade first");
-  }
-  return std::nullopt;
-}
-
-/// Writes the values, oldest first, with one context, so that they replace what was there and
-/// become siblings of each other. Each write carries all siblings to the replicas, so a very large
-/// key can outlast a request; the next request continues where that one stopped.
-Task<void> replace_key(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
-                       std::optional<Problem>& problem) {
+/// Writes the values, oldest first, with one context, so that they become siblings of each other.
+/// The context is that of a read, or if they are appended one that covers nothing.
+Task<void> write_values(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
+                        std::optional<Problem>& problem) {
   if (problem) co_return;
-  kv::Get get{{batch.bucket, std::string(record.key)}, std::nullopt, batch.deadline};
-  const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
-  if (!found) {
-    problem = problem_of(found.error());
-    co_return;
+  const kv::KeyName name{batch.bucket, std::string(record.key)};
+  std::string context =
+      kv::encode_context(kv::place(with.metadata.view(), name).key_hash, kv::DotSet());
+  if (!batch.append) {
+    kv::Get get{name, std::nullopt, batch.deadline};
+    const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
+    if (found) context = found->context;
+    if (!found) problem = problem_of(found.error());
   }
-  std::size_t left = record.values.size();
-  std::string context = found->context;
-  if (is_partly_restored(found->values, record)) {
-    left -= found->values.size();
-    const kv::KeyName name{batch.bucket, std::string(record.key)};
-    context = kv::encode_context(kv::place(with.metadata.view(), name).key_hash, kv::DotSet());
-  }
-  while (!problem && left > 0) {
-    kv::Put put = restoring_put(with, batch, record.key, record.values[--left]);
+  for (auto value = record.values.rbegin(); !problem && value != record.values.rend(); ++value) {
+    kv::Put put = restoring_put(with, batch, record.key, *value);
     put.context = context;
+    const bool exempt = put.terms.restored_expiry.has_value();
     const kv::Outcome<kv::Written> written = co_await with.coordinator.put(std::move(put));
-    if (!written) problem = problem_of(written.error());
+    if (written) continue;
+    problem = problem_of(written.error());
+    if (!exempt && written.error().code == kv::FailureCode::too_many_siblings)
+      problem->detail =
+          "a key has more siblings than a client may write, and only the oldest are stored; "
+          "finish the upgrade to feature level 2, then repeat the command";
   }
 }
 
@@ -81,13 +54,12 @@ Task<void> replace_key(const Services& with, const RestoreBatch& batch, const Ba
 
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch) {
   const Services& with = call.services;
-  std::optional<Problem> problem = problem_with_siblings(*with.metadata.view(), batch);
-  if (problem) co_return problem;
   // New keys with one value, which is nearly all, share messages and disk syncs.
   std::vector<kv::Write> writes;
   std::vector<const BackupRecord*> together, alone;
   for (const BackupRecord& record : batch.records) {
-    const bool plain = !batch.repeated && record.values.size() == 1 && with.together != nullptr;
+    const bool plain =
+        !batch.repeated && !batch.append && record.values.size() == 1 && with.together != nullptr;
     (plain ? together : alone).push_back(&record);
     if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
   }
@@ -97,10 +69,11 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
     for (std::size_t i = 0; i < outcomes.size(); ++i)
       if (!outcomes[i] || !*outcomes[i]) alone.push_back(together[i]);
   }
+  std::optional<Problem> problem;
   std::vector<Task<void>> operations;
   operations.reserve(alone.size());
   for (const BackupRecord* const record : alone)
-    operations.push_back(replace_key(with, batch, *record, problem));
+    operations.push_back(write_values(with, batch, *record, problem));
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;

@@ -18,6 +18,7 @@ struct RestoreBatch {
   SharedBytes body{};  ///< Owns what the records point to.
   std::vector<BackupRecord> records{};
   bool repeated = false;  ///< An earlier attempt may have written some of the keys.
+  bool append = false;    ///< The values become siblings of those that their keys have.
   WallTime now = 0;
   Instant deadline{};
 

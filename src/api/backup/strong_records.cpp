@@ -56,7 +56,7 @@ Task<void> execute_restoring(strong::Service& service, strong::Target target, st
 Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch) {
   const Services& with = call.services;
   for (const BackupRecord& record : batch.records)
-    if (record.values.size() > 1)
+    if (record.values.size() > 1 || batch.append)
       co_return Problem(400, "bad_body", "a key of a strong bucket cannot have siblings");
   std::optional<Problem> problem;
   std::vector<strong::Txn> transactions = restoring_transactions(*with.metadata.view(), batch);

@@ -4,6 +4,7 @@
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/verify.hpp"
+#include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -250,7 +251,7 @@ class RestoreRun {
       if (cancelled) return interruption();
       bool again = repeated;
       const Result<std::uint64_t> left_out = retried([&] {
-        return cluster_.write(
+        return write_batch(
             {bucket, journal_.generations[task.bucket], part, std::exchange(again, true)});
       });
       if (!left_out) return cannot_restore(bucket, left_out.error());
@@ -262,6 +263,19 @@ class RestoreRun {
     report_.expired += expired;
     environment_.progress("restoring", done_ += task.size, total_);
     return {};
+  }
+
+  /// Returns how many of the keys have expired.
+  Result<std::uint64_t> write_batch(RecordBatch batch) {
+    RecordIterator first(batch.records);
+    if (!first.next() || !needs_parts(first.record())) return cluster_.write(batch);
+    for (const std::string& part : record_parts(first.record())) {
+      batch.records = part;
+      Result<std::uint64_t> expired = cluster_.write(batch);
+      if (!expired) return expired;
+      batch.append = batch.append || *expired == 0;
+    }
+    return std::uint64_t{batch.append ? 0U : 1U};
   }
 
   Status finish() {

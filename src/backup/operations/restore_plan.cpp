@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -78,14 +79,15 @@ Result<std::vector<std::string_view>> split_batches(std::string_view records) {
   RecordIterator each(records);
   while (each.next()) {
     const std::string_view record = each.encoded();
-    if (count == 0 || count == restore_records_max ||
+    const bool alone = needs_parts(each.record());
+    if (alone || count == 0 || count == restore_records_max ||
         batches.back().size() + record.size() > batch_size) {
       batches.push_back(record);
       count = 0;
     } else {
       batches.back() = {batches.back().data(), batches.back().size() + record.size()};
     }
-    ++count;
+    count = alone ? 0 : count + 1;
   }
   if (const Status status = each.status(); !status) return status.error();
   return batches;

@@ -41,7 +41,8 @@ Preparation prepare_bucket(const BucketInfo& source, const std::string& properti
 /// buckets; `whole` means that no selection was made.
 std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterInfo& target);
 
-/// Splits a chunk into the bodies of restore requests. Error corruption.
+/// Splits a chunk into the bodies of restore requests. A record that needs_parts() is alone. Error
+/// corruption.
 Result<std::vector<std::string_view>> split_batches(std::string_view records);
 
 /// The progress of a restore through the chunks of its buckets, in manifest order.

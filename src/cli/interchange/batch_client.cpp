@@ -17,6 +17,24 @@ namespace {
 constexpr int batch_attempts_max = 6;
 constexpr std::chrono::milliseconds batch_backoff{200};
 
+/// Stops at the first part that fails.
+Result<client::Answer> send_parts(client::Client& client, Reach reach, const std::string& bucket,
+                                  const std::vector<std::string>& parts) {
+  constexpr unsigned route_timeout_ms = 70'000;  // longer than the route's own deadline
+  reach.timeout_ms = std::max(reach.timeout_ms, route_timeout_ms);
+  const std::string path = "/v1/backup/records/" + percent_encode(bucket, false);
+  Request request{"POST", path + "?repeated=1", "", {{"Content-Type", "application/octet-stream"}}};
+  Result<client::Answer> answer = client::Answer();
+  for (const std::string& part : parts) {
+    request.body = part;
+    answer = ask(client, reach, request);
+    if (!answer || !answer->ok()) break;
+    const Json counts = Json::parse(answer->body, nullptr, false);
+    if (counts.contains("restored") && counts["restored"] == 1) request.target = path + "?append=1";
+  }
+  return answer;
+}
+
 }  // namespace
 
 std::optional<Json> BatchClient::post(const std::string& body, std::size_t count, bool writes) {
@@ -72,20 +90,13 @@ std::optional<Json> BatchClient::run_one(std::string operation, bool writes) {
 }
 
 std::optional<client::Answer> BatchClient::restore(const std::string& bucket,
-                                                   const std::string& records) {
-  constexpr unsigned route_timeout_ms = 70'000;  // longer than the route's own deadline
-  Reach reach = reach_;
-  reach.timeout_ms = std::max(reach.timeout_ms, route_timeout_ms);
-  const Request request{"POST",
-                        "/v1/backup/records/" + percent_encode(bucket, false) + "?repeated=1",
-                        records,
-                        {{"Content-Type", "application/octet-stream"}}};
-  Result<client::Answer> answer = ask(client_, reach, request);
+                                                   const std::vector<std::string>& parts) {
+  Result<client::Answer> answer = send_parts(client_, reach_, bucket, parts);
   for (int attempt = 1;
        attempt < batch_attempts_max && answer && (answer->retryable || answer->indeterminate);
        ++attempt) {
     pause_for(batch_backoff * attempt);
-    answer = ask(client_, reach, request);
+    answer = send_parts(client_, reach_, bucket, parts);
   }
   if (answer) return *std::move(answer);
   exit_code_ = tell_failure(answer, true);

@@ -27,9 +27,10 @@ class BatchClient {
   /// The same for one operation.
   std::optional<Json> run_one(std::string operation, bool writes);
 
-  /// Replaces keys with backup records, and returns the node's last response, which may be an
-  /// error. If there is none, reports that and returns nothing.
-  std::optional<client::Answer> restore(const std::string& bucket, const std::string& records);
+  /// Replaces a key with the parts of a backup record, and returns the node's last response, which
+  /// may be an error. If there is none, reports that and returns nothing.
+  std::optional<client::Answer> restore(const std::string& bucket,
+                                        const std::vector<std::string>& parts);
 
   /// The exit code for the failure that was reported.
   int exit_code() const { return exit_code_; }

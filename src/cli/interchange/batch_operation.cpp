@@ -6,7 +6,7 @@
 #include "base/base64.hpp"
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
-#include "runtime/backup_records.hpp"
+#include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
 
@@ -128,8 +128,8 @@ bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits
          stored_size(record) + record.values.size() * receipts_size > kv::siblings_size_max;
 }
 
-std::string restore_body(const ImportRecord& record, const BucketLimits& limits,
-                         std::int64_t now_ms) {
+std::vector<std::string> restore_parts(const ImportRecord& record, const BucketLimits& limits,
+                                       std::int64_t now_ms) {
   BackupRecord restored{record.key, {}};
   restored.values.reserve(record.values.size());
   for (const StoredValue& value : record.values) {
@@ -140,9 +140,7 @@ std::string restore_body(const ImportRecord& record, const BucketLimits& limits,
     restored.values.push_back(
         {type, value.meta, static_cast<std::uint64_t>(expires_ms) * 1000, value.bytes});
   }
-  std::string body;
-  append_record(body, restored);
-  return body;
+  return record_parts(restored);
 }
 
 }  // namespace ouro::cli

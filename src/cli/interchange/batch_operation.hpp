@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::cli {
 
@@ -46,8 +47,9 @@ std::optional<std::string> limit_violation(const ImportRecord& record, const Buc
 /// of replicas produce such keys, and only a restore can write them.
 bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits);
 
-/// The record as the body of POST /v1/backup/records. It must have no limit_violation().
-std::string restore_body(const ImportRecord& record, const BucketLimits& limits,
-                         std::int64_t now_ms);
+/// The record as bodies for POST /v1/backup/records; see record_parts(). It must have no
+/// limit_violation().
+std::vector<std::string> restore_parts(const ImportRecord& record, const BucketLimits& limits,
+                                       std::int64_t now_ms);
 
 }  // namespace ouro::cli

@@ -140,7 +140,8 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
 // A dry run sends no records, which checks the permission and writes nothing.
 bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
   const std::optional<client::Answer> answer =
-      batches_.restore(record.bucket, dry_run_ ? "" : restore_body(record, limits, unix_time_ms()));
+      batches_.restore(record.bucket, dry_run_ ? std::vector<std::string>(1)
+                                               : restore_parts(record, limits, unix_time_ms()));
   if (!answer) return false;
   if (answer->ok()) {
     ++stored_;

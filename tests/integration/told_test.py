@@ -27,7 +27,7 @@ def in_sources(text):
 
 def words_of(line):
     """The words of a command, without what a shell or a reader makes of the rest."""
-    line = re.split(r"  +|\s#|[|;>&<…]| \.\.\.", line.replace('\\"', '"'))[0]
+    line = re.split(r"  +|\s#|\s2>|[|;>&<…]| \.\.\.", line.replace('\\"', '"'))[0]
     try:
         return shlex.split(line)
     except ValueError:  # cut in the middle of a quoted word

@@ -262,6 +262,8 @@ class Away:
         self.third.start_and_wait()
         ready = time.monotonic() - begun
         try:
+            churn_nodes.wait_until(lambda: self.hints() == 0, WAIT_SECONDS, "the hints are delivered", 0.25)
+            delivered = time.monotonic() - begun
             churn_nodes.wait_until(self.is_whole, WAIT_SECONDS, "n3 is whole again", 0.1)
             took = time.monotonic() - begun
         finally:
@@ -272,9 +274,9 @@ class Away:
         down = begun - killed
         p50, p99 = (statistics.median(self.ratio(turn, "update", share) for turn in turns)
                     for share in ("p50_us", "p99_us"))
-        print(f"{kept} missed writes in {down:.1f} s: ready after {ready:.1f} s, caught up after {took:.1f} s "
-              f"({took / down:.2f}x the downtime); p50 {p50:.2f}x and p99 {p99:.2f}x of the healthy cluster "
-              f"(median of {len(turns)} intervals)")
+        print(f"{kept} missed writes in {down:.1f} s: ready after {ready:.1f} s, hints delivered after "
+              f"{delivered:.1f} s, caught up after {took:.1f} s ({took / down:.2f}x the downtime); "
+              f"p50 {p50:.2f}x and p99 {p99:.2f}x of the healthy cluster (median of {len(turns)} intervals)")
 
     def cpu(self):
         """Seconds that the processes of all nodes have used."""

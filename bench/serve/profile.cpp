@@ -48,7 +48,7 @@ constexpr std::array profiled{Profiled{"GET", Action::read, 4000},
 struct CountLimit {
   double instructions, allocations;
 };
-constexpr std::array count_limits{CountLimit{36'000, 24}, CountLimit{120'000, 116}};
+constexpr std::array count_limits{CountLimit{34'500, 22}, CountLimit{80'000, 64}};
 
 /// A node of its own, perhaps through another program.
 std::optional<Running> start_node(const Settings& settings, const std::string& directory,

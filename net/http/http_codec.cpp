@@ -5,6 +5,7 @@
 #include <boost/version.hpp>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdint>
 #include <cstring>
@@ -215,24 +216,23 @@ bool same_token(std::string_view a, std::string_view b) {
 }
 
 bool has_control(std::string_view line) {
-  if (line.empty()) return false;
-  // Eight bytes at a time, as every field of every answer is looked at ("Determine if a word has a
-  // byte less than n", S. E. Anderson, Bit Twiddling Hacks). The tab, which is none, is rare.
-  constexpr std::uint64_t ones = 0x0101010101010101, high = 0x80 * ones;
-  constexpr std::size_t width = sizeof(std::uint64_t);
-  const auto suspicious = [](const char* at, std::size_t size) {
-    std::uint64_t bytes = 0x20 * ones;
-    std::memcpy(&bytes, at, size);
-    const std::uint64_t deletes = bytes ^ 0x7f * ones;
-    return ((((bytes - 0x20 * ones) & ~bytes) | ((deletes - ones) & ~deletes)) & high) != 0;
+  // Sixteen bytes at a time, as every field of every request and response is looked at.
+  using Block = unsigned char __attribute__((vector_size(16)));
+  if (line.size() < sizeof(Block))
+    return std::any_of(line.begin(), line.end(), [](unsigned char byte) {
+      return (byte < 0x20 && byte != '\t') || byte == 0x7f;
+    });
+  const auto controls_at = [line](std::size_t at) {
+    Block bytes;
+    std::memcpy(&bytes, line.data() + at, sizeof bytes);
+    return ((bytes < 0x20) & (bytes != '\t')) | (bytes == 0x7f);
   };
-  std::size_t at = 0;
-  while (at + width <= line.size() && !suspicious(line.data() + at, width)) at += width;
-  if (line.size() - at < width && !suspicious(line.data() + at, line.size() - at)) return false;
-  return std::any_of(line.begin() + static_cast<std::ptrdiff_t>(at), line.end(), [](char c) {
-    const auto byte = static_cast<unsigned char>(c);
-    return (byte < 0x20 && byte != '\t') || byte == 0x7f;
-  });
+  const std::size_t last = line.size() - sizeof(Block);  // it may overlap the one before
+  auto found = controls_at(last);
+  for (std::size_t at = 0; at < last; at += sizeof(Block)) found |= controls_at(at);
+  std::array<std::uint64_t, 2> halves{};
+  std::memcpy(halves.data(), &found, sizeof found);
+  return (halves[0] | halves[1]) != 0;
 }
 
 bool is_token(std::string_view text) {

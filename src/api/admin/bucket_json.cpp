@@ -119,6 +119,9 @@ Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties p
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
   read_words(reader, properties);
   if (auto problem = reader.problem()) return *std::move(problem);
+  // Only a strong bucket's command carries the field, so the metadata could not reject it.
+  if (properties.shards != 0 && properties.conflicts != cluster::Conflicts::strong)
+    return Problem(422, "refused", "shards applies only to buckets with conflict=strong");
   return properties;
 }
 

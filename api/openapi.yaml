@@ -504,12 +504,14 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [cluster, time_us, era, nodes]
+                required: [cluster, time_us, era, nodes, feature_level, unreachable]
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
                   time_us: { type: integer, description: Microseconds since 1970. }
                   era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: The number of nodes that own data. }
+                  feature_level: { type: integer }
+                  unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/era:

@@ -17,6 +17,8 @@ struct ClusterInfo {
   WallTime time = 0;
   std::uint64_t era = 0;  ///< The highest issued to a strong bucket.
   unsigned nodes = 1;     ///< That own data.
+  unsigned feature_level = 2;
+  std::vector<std::string> unreachable{};  ///< Members that are not declared lost.
 };
 
 struct NamePage {

@@ -57,7 +57,11 @@ class HttpCluster final : public Cluster {
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
       return ClusterInfo{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
-                         json.at("time_us"), json.at("era"), json.at("nodes")};
+                         json.at("time_us"),
+                         json.at("era"),
+                         json.at("nodes"),
+                         json.at("feature_level"),
+                         json.at("unreachable").get<std::vector<std::string>>()};
     });
   }
 

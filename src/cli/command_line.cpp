@@ -457,7 +457,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
   const std::string path = path_of(command);
   std::string text = std::string("error: ") + error.what();
   const std::vector<std::string> extra = command.remaining(true);
-  if (!extra.empty())
+  if (!extra.empty() && extra.front() != "--")
     text = "error: " + path + ": unknown argument " + extra.front() +
            did_you_mean(command, extra.front());
   return Usage{wrong_usage, text + "\nhint: " + path + " -h shows the usage\n"};

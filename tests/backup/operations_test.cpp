@@ -274,6 +274,25 @@ TEST_CASE("a restored strong bucket is created anew, in an era above the backup'
   }
 }
 
+TEST_CASE("a bucket is not dropped if it cannot be created, and a later failure says that it was") {
+  BackupWorld world;
+  world.add_strong_bucket();
+  REQUIRE(world.create().has_value());
+  world.target.fill("ledger", 1, "precious");
+  const std::string before = world.target.contents();
+  world.target.down = {"n3"};
+  CHECK(world.restore(replacing()).error().code == ErrorCode::busy);
+  CHECK(world.target.contents() == before);
+  CHECK(world.environment.notices.empty());
+
+  world.target.down.clear();
+  world.environment.fault = [](const std::string& step) {
+    return step == "configure ledger" ? Error{ErrorCode::io, "injected"} : Status();
+  };
+  CHECK(!world.restore(replacing()));
+  CHECK(world.environment.notices.find("keys of bucket ledger were deleted") != std::string::npos);
+}
+
 TEST_CASE("only a cluster that cannot know the backup's later eras skips some") {
   Manifest manifest{{"id", 1}, 7};
   CHECK(era_to_exceed(manifest, true, {1, 0, 7}) == 0);

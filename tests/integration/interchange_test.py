@@ -239,6 +239,7 @@ class Tools(cluster.ClusterTest):
         self.node.put("k", b"v", bucket="kept")
         self.ouro("export", "kept", "--file", link, "--node", f"127.0.0.1:{cluster.free_ports(1)}",
                   expect=UNAVAILABLE)
+        self.assertIn(b"not replaced", self.ouro("export", "mistyped", "--file", link, expect=3).stderr)
         self.assertEqual(target.read_text(), "earlier")
         self.ouro("export", "kept", "--file", link)
         self.assertEqual(json.loads(target.read_text())["value"], "v")

@@ -97,6 +97,16 @@ class Lock(ClusterTest):
         self.assertEqual(self.start("[ a,b = a,b ]").wait(SECONDS), 0)
         self.assertEqual(self.start("kill -KILL $$").wait(SECONDS), 128 + signal.SIGKILL)
 
+    def test_times_take_units_and_the_command_inherits_the_connection(self):
+        def lock(*flags):
+            return cluster.run_ouro("lock", "jobs", self.name, "--node", self.address, *flags, "--",
+                                    cluster.OURO, "lock", "jobs", self.name, "--wait", "0", "--", "true")
+
+        done = lock("--ttl", "1m", "--wait", "30s")
+        self.assertEqual((done.returncode, b"is held by another lease" in done.stderr), (4, True), done.stderr)
+        done = lock("--ttl", "0")
+        self.assertEqual((done.returncode, b"--ttl" in done.stderr), (2, True), done.stderr)
+
     def test_each_run_has_its_own_lease_and_runs_alone(self):
         script = 'mkdir inside && echo "$OURO_LEASE" >> leases && sleep 0.2 && rmdir inside'
         runs = [self.start(script) for _ in range(4)]

@@ -85,6 +85,7 @@ class OnlineBackupTest(BackupTest):
         self.assertEqual((len(pruned["deleted"]), pruned["chunks_deleted"], chunk.exists()), (1, 1, False))
         self.assertTrue(self.backup("verify", destination)["backups"][0]["ok"])
         self.failure(3, "restore", self.root / "mistyped", *flags)
+        self.failure(3, "list", self.root / "mistyped")
         self.assertFalse((self.root / "mistyped").exists())
 
     def test_a_secure_cluster_needs_the_backup_verb_and_a_key(self):

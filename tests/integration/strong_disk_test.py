@@ -73,6 +73,7 @@ class StrongDiskTest(unittest.TestCase):
         server.start("--memtable-mib", "1")
         self.fill(server.node)
         server.stop()
+        self.assertIn(f"{server.directory}/strong", run_ouro("engine", "verify", server.directory).stderr.decode())
         corrupt(next(server.directory.glob("strong/manifest-*")))
         server.start()
         self.wait_for_finding(server.node, "shard_forgot")

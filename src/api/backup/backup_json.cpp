@@ -9,11 +9,14 @@
 
 namespace ouro::api {
 
-std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now) {
+std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
+                             const std::vector<std::string>& unreachable) {
   return dump_json(Json{{"cluster", hex16(view.cluster())},
                         {"time_us", now},
                         {"era", state.era},
-                        {"nodes", state.table.seats.size()}});
+                        {"nodes", state.table.seats.size()},
+                        {"feature_level", view.feature_level()},
+                        {"unreachable", unreachable}});
 }
 
 std::string bucket_names_json(const kv::BucketNames& page) {

@@ -9,10 +9,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::api {
 
-std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now);
+std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
+                             const std::vector<std::string>& unreachable);
 
 std::string bucket_names_json(const kv::BucketNames& page);
 

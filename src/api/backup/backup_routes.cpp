@@ -118,8 +118,12 @@ HttpResponse no_backups(const Call& call) {
 
 HttpResponse get_backup_info(const Call& call) {
   const Services& with = call.services;
-  return json_response(call.asked, backup_info_json(*with.administration.state(),
-                                                    *with.metadata.view(), with.clock.wall()));
+  const auto state = with.administration.state();
+  std::vector<std::string> unreachable;
+  for (const auto& [id, member] : state->members)
+    if (!member.lost && !with.reachable(id)) unreachable.push_back(member.name);
+  return json_response(
+      call.asked, backup_info_json(*state, *with.metadata.view(), with.clock.wall(), unreachable));
 }
 
 Task<HttpResponse> get_backup_buckets(Call call) {

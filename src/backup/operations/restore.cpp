@@ -53,8 +53,13 @@ class RestoreRun {
     if (status && !report_.resumed) status = prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
-    if (!status) return status.error();
-    return report_;
+    if (status) return report_;
+    if (!emptied_.empty())
+      environment_.notify(
+          fmt::format("warning: the earlier keys of bucket {} were deleted, and the restore is "
+                      "incomplete; repeat the command with --yes to finish it",
+                      fmt::join(emptied_, ", ")));
+    return status.error();
   }
 
  private:
@@ -160,7 +165,8 @@ class RestoreRun {
     const Result<std::vector<BucketState>> states = targets(true);
     if (!states) return states.error();
     Status status = check_replacement(*states);
-    // These two can be refused, so they come before anything is deleted.
+    // These can be refused, so they come before anything is deleted.
+    if (status) status = check_creation();
     if (status) status = raise_era();
     if (status && options_.access)
       status = retried([&] { return cluster_.import_access(manifest_.access); });
@@ -172,6 +178,12 @@ class RestoreRun {
     if (!numbers) return numbers.error();
     journal_.generations = *std::move(numbers);
     return {};
+  }
+
+  Status check_creation() {
+    const Result<ClusterInfo> now = retried([&] { return cluster_.info(); });
+    if (!now) return now.error();
+    return check_strong_creation(manifest_.buckets, *now);
   }
 
   Status raise_era() {
@@ -193,6 +205,7 @@ class RestoreRun {
     Status status;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
+    if (status && !target.empty) emptied_.push_back(bucket.name);
     if (status && steps.configure)
       status = retried([&] { return cluster_.configure(bucket.name, properties->loading); });
     return status;
@@ -303,6 +316,7 @@ class RestoreRun {
   bool writable_ = false;
   Manifest manifest_;  // with the selected buckets only
   const MasterKey* key_ = nullptr;
+  std::vector<std::string> emptied_;  // buckets whose keys this run has deleted
 
   std::mutex mutex_;  // guards the rest while workers run
   std::vector<ChunkTask> tasks_;

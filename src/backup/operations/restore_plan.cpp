@@ -5,6 +5,7 @@
 #include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -60,6 +61,23 @@ Preparation prepare_bucket(const BucketInfo& source, const std::string& properti
   steps.drop = !same && (!target.empty || (strong && target.info.configured));
   steps.configure = !same || (source.configured && !target.info.configured);
   return steps;
+}
+
+Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target) {
+  const auto strong =
+      std::ranges::find_if(buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });
+  if (strong == buckets.end()) return {};
+  if (target.feature_level < 2)
+    return Error{ErrorCode::unsupported,
+                 fmt::format("cannot restore strong bucket {} at feature level {}; nothing was "
+                             "changed. Finish the upgrade, or select other buckets with --bucket",
+                             strong->info.name, target.feature_level)};
+  if (target.unreachable.empty()) return {};
+  return Error{
+      ErrorCode::busy,
+      fmt::format("cannot restore strong bucket {} while a member is unreachable ({}); "
+                  "nothing was changed. Start it, or declare it lost with ouro cluster lost",
+                  strong->info.name, fmt::join(target.unreachable, ", "))};
 }
 
 std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterInfo& target) {

@@ -36,6 +36,10 @@ struct Preparation {
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target);
 
+/// Whether the target can create the strong buckets among `buckets` now. Errors: unsupported for
+/// its feature level; busy if a member is unreachable.
+Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target);
+
 /// The era that the target's new strong buckets must exceed, so that their ETags and fencing tokens
 /// are above those of the backup's cluster. 0 if they already would. `manifest` has the selected
 /// buckets; `whole` means that no selection was made.

@@ -16,6 +16,8 @@
 
 #include <optional>
 
+#include <filesystem>
+
 namespace ouro::cli {
 namespace {
 
@@ -181,6 +183,11 @@ void add_backup_list(CLI::App& group, Chosen& chosen) {
       add_backup_command(group, *arguments, "list",
                          {"List the backups at a destination", "  ouro backup list /mnt/backups"});
   on_chosen(command, chosen, [arguments] {
+    const std::string& place = arguments->destination.destination;
+    std::error_code error;
+    if (!place.empty() && place.find("://") == std::string::npos &&
+        !std::filesystem::exists(place, error) && !error)
+      return print_backup_error({ErrorCode::not_found, "there is no directory " + place});
     return run_on_destination(*arguments, [](backup::Repository& repository, ProcessEnvironment&) {
       return backup::list_backups(repository);
     });

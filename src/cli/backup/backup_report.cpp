@@ -121,8 +121,9 @@ int print_report(const backup::RestoreReport& report, bool json) {
                            {"resumed", report.resumed},
                            {"problems", report.problems}});
   else
-    fmt::print("restored {} into {} from backup {}{}\n", with_noun(report.keys, "key"),
+    fmt::print("restored {} into {} from backup {}{}{}\n", with_noun(report.keys, "key"),
                with_noun(report.buckets.size(), "bucket"), report.backup.id,
+               report.resumed ? "; the interrupted run had restored the others" : "",
                report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired));
   if (report.problems.empty()) return done;
   std::fflush(stdout);

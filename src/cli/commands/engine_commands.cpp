@@ -100,9 +100,12 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
   const std::string& directory = command.directory;
   if (error.code == ErrorCode::not_found && is_node_directory(files, directory)) {
     const char* const word = word_of(command.what);
-    say_error(directory + " is a node's data directory, which contains two databases",
-              "specify one: " + command_line(command, word, directory + "/data") + ", or " +
-                  command_line(command, word, directory + "/meta"));
+    std::string choices = command_line(command, word, directory + "/data") + ", or " +
+                          command_line(command, word, directory + "/meta");
+    if (files.exists(directory + "/strong"))
+      choices += ", or " + command_line(command, word, directory + "/strong");
+    say_error(directory + " is a node's data directory, which contains several databases",
+              "specify one: " + choices);
     return wrong_usage;
   }
   std::string hint;

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <utility>
 
 namespace ouro::cli {
@@ -100,16 +101,23 @@ class BucketExporter {
   int exit_code_ = done;
 };
 
-void warn_if_bucket_is_unknown(client::Client& client, const ExportArguments& arguments) {
+/// For a bucket of which nothing was exported: why its name may be wrong, or nothing.
+std::optional<std::string> doubt_about_bucket(client::Client& client,
+                                              const ExportArguments& arguments) {
   const std::optional<Json> properties =
       bucket_properties(client, arguments.reach, arguments.bucket);
-  if (properties && properties->value("configured", false)) return;
+  if (properties && properties->value("configured", false)) return std::nullopt;
   const UsedBucketNames used = fetch_used_buckets(client, arguments.reach);
-  if (used.names.contains(arguments.bucket)) return;
-  say(fmt::format("warning: bucket \"{}\" {}; check the name with: ouro bucket list",
-                  arguments.bucket,
-                  used.failure || used.partial ? "has no matching keys and may be unknown"
-                                               : "is unknown: it has no keys and no properties"));
+  if (used.names.contains(arguments.bucket)) return std::nullopt;
+  return fmt::format("bucket \"{}\" {}", arguments.bucket,
+                     used.failure || used.partial ? "has no matching keys and may be unknown"
+                                                  : "is unknown: it has no keys and no properties");
+}
+
+bool holds_data(const std::string& file) {
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(file, error);
+  return file != "-" && !error && size > 0;
 }
 
 int run_export(const ExportArguments& arguments) {
@@ -127,8 +135,15 @@ int run_export(const ExportArguments& arguments) {
     if (listed != done) return listed;
     written = exporter.written();
   }
+  std::optional<std::string> doubt;
+  if (written == 0) doubt = doubt_about_bucket(*client, arguments);
+  if (doubt && holds_data(arguments.file)) {
+    say_error(*doubt + "; " + arguments.file + " was not replaced",
+              "check the name with ouro bucket list, or delete the file first");
+    return not_found;
+  }
   if (const Status kept = (*file)->commit(); !kept) return tell_failure(kept.error(), false);
-  if (written == 0) warn_if_bucket_is_unknown(*client, arguments);
+  if (doubt) say("warning: " + *doubt + "; check the name with: ouro bucket list");
   say(fmt::format("exported {} key{}", written, written == 1 ? "" : "s"));
   return done;
 }

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 
 namespace ouro::cli {
@@ -160,11 +161,17 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
   // The arguments are taken as they are: in a list, CLI11 would split those in brackets.
   command.add_option("PROGRAM")->description("The command and its arguments, after --")->required();
   command.prefix_command();
-  command.add_option("--ttl", arguments->ttl_seconds, "TTL of the lease in seconds")
+  const std::map<std::string, unsigned> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  const CLI::AsNumberWithUnit with_unit(units, CLI::AsNumberWithUnit::DEFAULT, "TIME");
+  command
+      .add_option("--ttl", arguments->ttl_seconds, "TTL of the lease in seconds, or with a unit")
       ->check(CLI::Range(1, 86'400))
+      ->transform(with_unit)
       ->capture_default_str();
-  command.add_option("--wait", arguments->wait_seconds,
-                     "Seconds to wait for the lock; without limit by default");
+  command
+      .add_option("--wait", arguments->wait_seconds,
+                  "Time to wait in the lock's queue, such as 30 or 5m; without limit by default")
+      ->transform(with_unit);
   add_nodes(command, arguments->reach);
   command.callback([&command, &chosen, arguments] {
     arguments->command = command.remaining();

@@ -3,6 +3,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/lock/process_group.hpp"
 #include "cli/lock/retried_request.hpp"
+#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
 
@@ -19,6 +20,22 @@ std::string text_field_of(const client::Answer& answer, const char* name) {
   return document.contains(name) && document.at(name).is_string()
              ? document.at(name).get<std::string>()
              : std::string();
+}
+
+/// The connection flags as environment variables, so that the command reaches the same cluster.
+std::vector<std::string> connection_variables(const Reach& reach) {
+  const ConnectionFlags& flags = reach.connection;
+  std::vector<std::string> variables;
+  const auto add_file = [&variables](const char* prefix, const std::string& file) {
+    if (!file.empty()) variables.push_back(prefix + absolute_path(file));
+  };
+  if (flags.node_given) variables.push_back("OURO_NODE=" + reach.nodes);
+  add_file("OURO_CA_FILE=", flags.ca_file);
+  add_file("OURO_CLIENT_CERT_FILE=", flags.cert_file);
+  add_file("OURO_CLIENT_KEY_FILE=", flags.key_file);
+  add_file("OURO_TOKEN_FILE=", flags.token_file);
+  if (!flags.token_file.empty()) variables.emplace_back("OURO_TOKEN=");  // it would take precedence
+  return variables;
 }
 
 /// Keeps a lease alive. The lease is certain to last for its TTL from when the last successful
@@ -157,12 +174,12 @@ class LockedRun {
       const auto response = complete(request, uptime() + wait + timeout_);
       if (response && response->answer.code == "lease_not_found")
         return report_loss(response->answer.detail);
-      if (!response || !response->answer.ok()) return report_failure(request, response);
+      const bool held = response && response->answer.code == "lock_held";
+      if (!held && (!response || !response->answer.ok())) return report_failure(request, response);
       token_ = text_field_of(response->answer, "token");
       if (response->answer.status == 200) return confirm_lease();
       if (wait > 0s) continue;
-      say_error("lock " + arguments_.name + " is still held by another lease",
-                "pass a longer --wait");
+      say_error("lock " + arguments_.name + " is held by another lease", "pass a longer --wait");
       return conflict;
     }
   }
@@ -178,9 +195,10 @@ class LockedRun {
 
   int supervise() {
     ProcessGroup group;
-    const Status started =
-        group.start(arguments_.command,
-                    {"OURO_FENCE=" + arguments_.name + ":" + token_, "OURO_LEASE=" + lease_});
+    std::vector<std::string> variables = connection_variables(arguments_.reach);
+    variables.push_back("OURO_FENCE=" + arguments_.name + ":" + token_);
+    variables.push_back("OURO_LEASE=" + lease_);
+    const Status started = group.start(arguments_.command, std::move(variables));
     if (!started) return tell_failure(started.error(), false);
     while (!keeper_->is_lost()) {
       if (const std::optional<int> code = group.exit_code()) return *code;

@@ -62,6 +62,12 @@ Failure txn_exceeds(std::string_view verb, std::size_t limit) {
                                           std::to_string(limit) + " bytes; split it"};
 }
 
+/// Names the item of a transaction's list that failed. `index` counts from 0.
+Failure located(Failure failure, std::string_view item, std::size_t index) {
+  failure.detail = std::string(item) + " " + std::to_string(index + 1) + ": " + failure.detail;
+  return failure;
+}
+
 /// Runs one transaction against copies of the rows that it has read.
 class TxnRun {
  public:
@@ -83,7 +89,7 @@ class TxnRun {
     TxnResult result;
     for (const Compare& compare : txn.compare) {
       const Outcome<bool> passed = passes(compare, slots_.at(compare.key).row);
-      if (!passed) return passed.error();
+      if (!passed) return located(passed.error(), "compare", result.compared.size());
       result.compared.push_back(*passed);
       result.succeeded = result.succeeded && *passed;
     }
@@ -92,7 +98,8 @@ class TxnRun {
     std::size_t returned = 0;
     for (const Operation& operation : branch) {
       Outcome<OperationResult> done = apply(operation, txn.caller);
-      if (!done) return done.error();
+      if (!done && branch.size() == 1) return done.error();
+      if (!done) return located(done.error(), "operation", result.results.size());
       returned += done->value.bytes.size() + done->value.meta.size();
       if (returned > txn_read_size_max) return txn_exceeds("returns", txn_read_size_max);
       result.results.push_back(std::move(*done));
@@ -122,7 +129,10 @@ class TxnRun {
                        "If-Match failed: the key is absent or has another ETag", false, etag};
       if (txn.if_none_match && lists_etag(*txn.if_none_match, etag))
         return Failure{FailureCode::precondition_failed,
-                       "If-None-Match failed: the key exists with a matching ETag", false, etag};
+                       txn.if_none_match->any
+                           ? "the key already exists"
+                           : "If-None-Match failed: the key has one of the ETags",
+                       false, etag};
     }
     if (read_size_ > txn_read_size_max) return txn_exceeds("reads", txn_read_size_max);
     return std::nullopt;

@@ -1,6 +1,8 @@
 // Writes and frames of many keys that reach the disk as one batch.
 #include "tests/kv/transfer_steps.hpp"
 
+#include <algorithm>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -142,6 +144,18 @@ TEST_CASE("a write that waits for the disk does not delay the others of its grou
   const Results results = coordinate(t.a(), writes(t.a(), {1, 100}));
   CHECK(results[0]->existed);
   CHECK(results[1]->dot < results[0]->dot);
+}
+
+TEST_CASE("a group may need more keys from the disk than can wait for it at once", "[together]") {
+  Transfer t;
+  std::vector<unsigned> keys(Line::places + 100);
+  std::iota(keys.begin(), keys.end(), 0u);
+  coordinate(t.a(), writes(t.a(), keys));
+  REQUIRE(t.a().db().compact_sync());
+  t.a().power_loss();
+  t.a().start();
+  const Results results = coordinate(t.a(), writes(t.a(), keys));
+  CHECK(std::ranges::all_of(results, [](const auto& each) { return each && each->existed; }));
 }
 
 TEST_CASE("power loss leaves all of a batch or nothing", "[together]") {

@@ -185,6 +185,16 @@ TEST_CASE("a write whose time is over when its turn comes is not begun") {
   CHECK(seen.value(n1, 0) == "none");
 }
 
+TEST_CASE("an invalid name in a batch gets the error of a single request") {
+  Seen seen;
+  json operations = seen.puts(3, "v");
+  operations[1]["bucket"] = "a*b";
+  const json single = json::parse(seen.ask(n1, HttpMethod::put, "/v1/kv/a*b/k1", "v").body.view());
+  const json results = seen.batch(n1, operations);
+  CHECK(results[0]["status"] == 201);
+  CHECK(results[1]["code"] == single["code"]);
+}
+
 TEST_CASE("what is special about one write of a batch holds for it alone") {
   Seen seen;
   json operations = seen.puts(4, "v");

@@ -7,6 +7,7 @@
 #include "api/http/authorize.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -121,15 +122,19 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
 }
 
 /// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
-/// or is wrong: carry_out() tells that. (Of a name that is wrong kv::Together carries out nothing.)
+/// or is wrong: carry_out() tells that. A write with an idempotency key first reads from other
+/// replicas, so the Batcher bounds how many of those run at once.
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
-  if (is_strong_bucket(batch.services, item.name.bucket)) return std::nullopt;
+  if (kv::check_name(item.name) || is_strong_bucket(batch.services, item.name.bucket))
+    return std::nullopt;
   HttpRequest request = request_of(batch, item);
   Checked<KvOrder> order = read_order(request, item.name, {}, *batch.services.metadata.view());
   if (!order) return std::nullopt;
-  if (auto* const put = std::get_if<kv::Put>(&order->operation)) return std::move(*put);
-  return std::get<kv::Remove>(std::move(order->operation));
+  auto* const put = std::get_if<kv::Put>(&order->operation);
+  auto* const remove = std::get_if<kv::Remove>(&order->operation);
+  if (!(put != nullptr ? put->terms : remove->terms).idempotency_key.empty()) return std::nullopt;
+  return put != nullptr ? kv::Write(std::move(*put)) : kv::Write(std::move(*remove));
 }
 
 /// Carries out what can go together, and takes it out of `keys`.

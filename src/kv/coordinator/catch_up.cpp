@@ -3,7 +3,7 @@
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/wire.hpp"
+#include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -27,23 +27,14 @@ struct Answer {
 };
 using Answers = Inbox<Answer>;
 
-Task<Result<FetchAnswer>> fetch(Collaborators with, NodeId node, FetchOrder order,
-                                Instant deadline) {
-  Message message = encode(order);
-  const auto reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_fetch_reply(*reply);
-}
-
 // The object only if it is not what this node has, nor nothing.
 Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t digest_here,
                Instant deadline, std::shared_ptr<Answers> answers) {
   order.digest_only = true;
-  Result<FetchAnswer> answer = co_await fetch(with, node, order, deadline);
+  Result<FetchAnswer> answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
   if (answer && answer->digest != digest_here && !answer->context.empty()) {
     order.digest_only = false;
-    answer = co_await fetch(with, node, order, deadline);
+    answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
   } else if (answer) {
     answer->object.reset();
   }

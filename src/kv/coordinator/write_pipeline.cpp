@@ -340,7 +340,8 @@ void WritePipeline::commit(writing::Group group) {
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "storage");
   auto state = std::make_shared<Commit>(
       Commit{std::move(group.writes), std::move(span), now, locals.size()});
-  // Called on the home loop.
+  // Called on the home loop, which may also release the last reference. By then the last report
+  // has ended the span here, and the rest is plain data.
   auto progress = [this, state, alive = std::weak_ptr(alive_),
                    here = with_.loop.executor()](std::vector<WriteProgress> reports) {
     asio::post(here, [this, state, alive, heard = std::move(reports)]() mutable {

@@ -2,7 +2,7 @@
 
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/read_quorum.hpp"
-#include "kv/wire/wire.hpp"
+#include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -29,14 +29,8 @@ using Answers = Inbox<Answer>;
 
 Task<void> ask(HintCollaborators with, NodeId node, FetchOrder order, Instant deadline,
                std::shared_ptr<Answers> answers) {
-  Message message = encode(order);
-  const auto reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
   Answer answer{node, {}};
-  if (reply)
-    answer.fetched = decode_fetch_reply(*reply);
-  else
-    answer.fetched = reply.error();
+  answer.fetched = co_await fetch_from(with.loop.peers(), node, std::move(order), deadline);
   answers->send(std::move(answer));
 }
 

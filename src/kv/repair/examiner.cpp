@@ -7,7 +7,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/repair/key_notes.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/wire.hpp"
+#include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -52,10 +52,7 @@ Task<Result<KeptObject>> held_there(RepairCollaborators with, std::shared_ptr<co
                                     NodeId node, bool primary, Instant deadline) {
   const FetchOrder order{
       placed->view->epoch(), placed->data_key, placed->arc.n, false, !primary, before_all};
-  const Result<Message> reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, encode(order), deadline);
-  if (!reply) co_return reply.error();
-  Result<FetchAnswer> answer = decode_fetch_reply(*reply);
+  Result<FetchAnswer> answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
   if (!answer) co_return answer.error();
   co_return KeptObject{std::move(answer->object).value_or(Object()), std::move(answer->context)};
 }

@@ -13,6 +13,9 @@
 namespace ouro::kv {
 namespace {
 
+/// Of one group at a time. More would fill the queue for the disk, which client reads share.
+constexpr std::size_t disk_reads_max = 8;
+
 /// Does the frame bring what this replica had missed? One that names no write is the state that a
 /// read has found.
 bool repairs(const AddressedFrame& told, const Object& before, const Object& after) {
@@ -61,6 +64,10 @@ class KeyWriter::Group {
   std::vector<Member> members;
   std::size_t open;  ///< Members that have not ended.
   asio::any_io_executor executor;
+  std::size_t disk_reads = 0;  ///< In progress.
+  std::vector<std::size_t>
+      unread;  ///< Members that wait for their turn to read, from `next_unread` on.
+  std::size_t next_unread = 0;
 };
 
 class KeyWriter::WriteGroup final : public Group {
@@ -308,21 +315,34 @@ bool KeyWriter::commit(const Run& run, std::size_t begin, Cut cut, std::size_t e
   }
   finish(run, ended);
   // Last, because a spawned coroutine may start at once.
-  for (const std::size_t i : cold)
+  for (const std::size_t i : cold) {
+    if (group.disk_reads == disk_reads_max) {
+      group.unread.push_back(i);
+      continue;
+    }
+    ++group.disk_reads;
     asio::co_spawn(group.executor, load(run, i),
                    [](const std::exception_ptr& escaped) { check(escaped == nullptr); });
+  }
   return queued && !changed.empty();
 }
 
+/// Reads the member's key from the disk and queues it; then those that wait for their turn.
 Task<void> KeyWriter::load(Run run, std::size_t index) {
-  Member& member = run.group.members[index];
-  const Status loaded = co_await gate_.load_key(member.arc, member.hold->key(), member.deadline);
-  if (loaded) {
-    advance(run, index, index + 1);
-  } else {
-    member.status = not_begun(loaded.error());
-    finish(run, std::span(&index, 1));
+  Group& group = run.group;
+  while (true) {
+    Member& member = group.members[index];
+    const Status loaded = co_await gate_.load_key(member.arc, member.hold->key(), member.deadline);
+    if (loaded) {
+      advance(run, index, index + 1);
+    } else {
+      member.status = not_begun(loaded.error());
+      finish(run, std::span(&index, 1));
+    }
+    if (group.next_unread == group.unread.size()) break;
+    index = group.unread[group.next_unread++];
   }
+  --group.disk_reads;
 }
 
 void KeyWriter::finish(const Run& run, std::span<const std::size_t> ended) {

@@ -148,7 +148,9 @@ Status read_head(std::string_view head, SharedBytes values, bool dated, Object& 
 std::vector<SharedBytes> encode_record(const Object& object) {
   check(object.live.size() <= sibling_count_max);
   const bool dated = has_stamp_lead(object);
+  constexpr std::size_t usual_head_size = 96;
   std::string head;
+  head.reserve(usual_head_size);
   put_varint(head, object.live.size());
   for (std::size_t i = 0; i < object.live.size(); ++i) {
     check(i == 0 || object.live[i - 1].dot < object.live[i].dot);
@@ -158,13 +160,13 @@ std::vector<SharedBytes> encode_record(const Object& object) {
   put_receipts(head, object);
 
   std::string front(1, dated ? dated_record_version : record_version);
-  front.reserve(head.size() + 15);
   put_fixed(front, checksum_of(head));
-  put_sized(front, head);
+  put_varint(front, head.size());
+  head.insert(0, front);
 
   std::vector<SharedBytes> pieces;
   pieces.reserve(1 + object.live.size());
-  pieces.emplace_back(std::move(front));
+  pieces.emplace_back(std::move(head));
   for (const Sibling& sibling : object.live) pieces.push_back(sibling.value);
   return pieces;
 }

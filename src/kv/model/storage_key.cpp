@@ -68,15 +68,16 @@ std::optional<ArcId> arc_id(std::uint8_t kind, std::uint32_t number) {
 }
 
 std::string data_key_prefix(ring::Token token, std::string_view bucket, std::uint64_t generation) {
-  std::string bytes;
-  put_big64(bytes, token);
-  put_sized(bytes, bucket);
-  put_varint(bytes, generation);
-  return bytes;
+  return data_key({token, bucket, generation, {}});
 }
 
 std::string data_key(const DataKey& parts) {
-  std::string bytes = data_key_prefix(parts.token, parts.bucket, parts.generation);
+  constexpr std::size_t numbers_size_max = 20;
+  std::string bytes;
+  bytes.reserve(numbers_size_max + parts.bucket.size() + parts.key.size());
+  put_big64(bytes, parts.token);
+  put_sized(bytes, parts.bucket);
+  put_varint(bytes, parts.generation);
   bytes.append(parts.key);
   return bytes;
 }

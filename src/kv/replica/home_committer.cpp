@@ -230,7 +230,8 @@ void HomeCommitter::installed(const Changed& change, bool durable) {
   const std::vector<Dot>& learned = change.draft.learned;
   KeyState& state = change.key->second;
   --state.pending;
-  --state_.arcs[change.arc].pending;
+  ArcState& queued_in = state_.arcs[change.arc];
+  --queued_in.pending;
   std::erase_if(state.on_its_way,
                 [&](const Dot& dot) { return std::ranges::count(learned, dot) > 0; });
   const auto tell = [&](ArcState& arc) {
@@ -240,8 +241,9 @@ void HomeCommitter::installed(const Changed& change, bool durable) {
   };
   // Where the arc was cut in two meanwhile the key's half is told; where the key's bucket has
   // parted from others, both.
+  if (state.arc == change.arc) return tell(queued_in);
   tell(state_.arcs[state.arc]);
-  if (state.arc != change.arc && !state_.arcs[change.arc].halved) tell(state_.arcs[change.arc]);
+  if (!queued_in.halved) tell(queued_in);
 }
 
 }  // namespace ouro::kv

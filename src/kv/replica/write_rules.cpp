@@ -18,6 +18,19 @@ std::size_t values_of(const Object& object) {
   return static_cast<std::size_t>(std::ranges::count(object.live, false, &Sibling::removed));
 }
 
+/// As shown().size(), which allocates.
+std::size_t count_shown(const Object& object, cluster::Conflicts conflicts, std::uint64_t now) {
+  if (object.live.size() != 1) return shown(object.live, conflicts, now).size();
+  const Sibling& only = object.live.front();
+  return only.removed || expired(only, now) ? 0 : 1;
+}
+
+bool has_idempotency_records(const Object& object) {
+  return std::ranges::any_of(object.live, [](const Sibling& sibling) {
+    return !sibling.idempotency_key.empty() || !sibling.receipts.empty();
+  });
+}
+
 struct Extent {
   std::size_t values = 0, bytes = 0;
   bool fits = true;  ///< Into a record.
@@ -50,7 +63,8 @@ Error reused() {
 // What the client's next write may replace: this one, and what was dead. Not the siblings that it
 // was not shown.
 DotSet context_after(const Object& object, DotSet context, const Dot& dot) {
-  context.subtract(live_dots(object));
+  const auto is_other = [&dot](const Sibling& sibling) { return sibling.dot != dot; };
+  if (std::ranges::any_of(object.live, is_other)) context.subtract(live_dots(object));
   // A dot cannot always be cut out of closed boots (DotSet::difference). Then they are left out
   // altogether, which is safe: a context that covers less only replaces less.
   for (const Sibling& sibling : object.live) {
@@ -132,7 +146,7 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   const TimeSpan time = *write.time;
   const std::uint64_t now = time.earliest;
   const DotSet passed = state_.fold_passed(arc, data_key, draft.object);
-  result.existed = !shown(draft.object.live, conflicts, now).empty();
+  result.existed = count_shown(draft.object, conflicts, now) > 0;
 
   std::optional<EarlierWrite> earlier;
   if (write.value) earlier = find_earlier(draft.object.live, *write.value, time.steady);
@@ -157,7 +171,7 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
     state_.note_minted(arc, result.dot, data_key);
   }
 
-  result.siblings = shown(draft.object.live, conflicts, now).size();
+  result.siblings = count_shown(draft.object, conflicts, now);
   // R5: the frame may arrive although this node loses what it has not on its disk yet. So it
   // vouches for that only where it carries the effect in full: that is this key. (A part under way
   // may have changed the key without naming dots; then the frame goes out after it, and all is
@@ -197,7 +211,6 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
 /// Carries the write out over `object` (R4), and counts what nobody said to have seen.
 void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write) {
   const std::size_t values = values_of(object);
-  const DotSet live = live_dots(object);
   bool lost = false;
   if (write.context) {
     // Remains stand beside no value: this write keeps their receipts.
@@ -208,11 +221,13 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     if (write.terms.conflicts == cluster::Conflicts::lww) {
       const auto latest = shown(object.live, write.terms.conflicts, 0);
       lost = !latest.empty() && !write.context->contains(latest.front()->dot);
-      write.context->add(live);
+      write.context->add(live_dots(object));
     }
   }
-  std::vector<Receipt> receipts =
-      receipts_for(object.live, write.context ? *write.context : live, write.time->steady);
+  std::vector<Receipt> receipts;
+  if (has_idempotency_records(object))
+    receipts = receipts_for(object.live, write.context ? *write.context : live_dots(object),
+                            write.time->steady);
   // What was replaced in one attempt is replaced in all.
   if (write.context)
     for (const Sibling& sibling : object.live)

@@ -11,17 +11,17 @@
 namespace ouro::kv::record_test {
 namespace {
 
-bool same(const Sibling& a, const Sibling& b) {
+bool identical(const Sibling& a, const Sibling& b) {
   return a.dot == b.dot && a.stamp == b.stamp && a.content_type == b.content_type &&
          a.value.view() == b.value.view() && a.expires == b.expires && a.meta == b.meta &&
          a.idempotency_key == b.idempotency_key && a.receipts == b.receipts &&
          a.removed == b.removed && a.stamp_lead == b.stamp_lead;
 }
 
-bool same(const Object& a, const Object& b) {
+bool identical(const Object& a, const Object& b) {
   return a.rest == b.rest &&
          std::equal(a.live.begin(), a.live.end(), b.live.begin(), b.live.end(),
-                    [](const Sibling& x, const Sibling& y) { return same(x, y); });
+                    [](const Sibling& x, const Sibling& y) { return identical(x, y); });
 }
 
 Object sample() {
@@ -42,7 +42,7 @@ TEST_CASE("a record holds every field of an object") {
   const Object object = sample();
   const Result<Object> read = decode_record(joined(encode_record(object)));
   REQUIRE(read);
-  CHECK(same(*read, object));
+  CHECK(identical(*read, object));
 }
 
 TEST_CASE("only a record in which a stamp leads its date has version 3") {
@@ -55,7 +55,7 @@ TEST_CASE("only a record in which a stamp leads its date has version 3") {
   CHECK(record.view().front() == 3);
   const Result<Object> read = decode_record(record);
   REQUIRE(read);
-  CHECK(same(*read, object));
+  CHECK(identical(*read, object));
   CHECK(date_of(read->live[0]) == 1'699'913'600'000'000);
   CHECK(last_expiry(record.view()) == object.live[0].expires);
 }
@@ -104,7 +104,7 @@ TEST_CASE("random objects survive the record") {
     }
     const Result<Object> read = decode_record(joined(encode_record(object)));
     REQUIRE(read);
-    REQUIRE(same(*read, object));
+    REQUIRE(identical(*read, object));
   }
 }
 

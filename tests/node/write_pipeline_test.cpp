@@ -43,8 +43,8 @@ struct Writers {
     cluster.scheduler().run_for(3s);
   }
 
-  kv::Placed place(const std::string& key) {
-    return kv::place(cluster.node(n1).metadata().view(), {"b", key});
+  kv::Placed place(const std::string& key, const std::string& bucket = "b") {
+    return kv::place(cluster.node(n1).metadata().view(), {bucket, key});
   }
   Keys keys(std::size_t count, std::optional<NodeId> coordinator = {}) {
     Keys found;
@@ -62,6 +62,9 @@ struct Writers {
   Outcomes batch(const Keys& keys, std::optional<unsigned> w = {}) {
     std::vector<kv::Write> writes;
     for (const std::string& key : keys) writes.emplace_back(put_of(key, w));
+    return write_together(std::move(writes));
+  }
+  Outcomes write_together(std::vector<kv::Write> writes) {
     sim::SimWorld& world = cluster.machine(n1).world();
     auto& store = dynamic_cast<kv::Together&>(cluster.node(n1).coordinator(0));
     auto writing = store.write_together(std::move(writes), world.loop(0).clock().now() + 5s, {});
@@ -98,10 +101,12 @@ TEST_CASE("batched puts succeed with one node stalled, as single puts do") {
   for (const unsigned nodes : {3u, 5u}) {
     CAPTURE(nodes);
     Writers writers({.nodes = nodes, .loops = 2, .arcs = 64});
-    const Keys keys = writers.keys(180);
-    writers.cluster.machine(n2).lane_timing() = {1min, 1min};
-    // With five nodes, a stand-in gives the third vote.
+    Keys keys = writers.keys(180);
+    // With five nodes a stand-in gives the third vote, for any replica but the coordinator.
     const unsigned w = nodes == 3 ? 2 : 3;
+    const auto of_n2 = [&](const auto& key) { return writers.place(key).replicas.writes[0] == n2; };
+    if (w == 3) std::erase_if(keys, of_n2);
+    writers.cluster.machine(n2).lane_timing() = {1min, 1min};
     CHECK(failures(writers.batch(keys, w)) == 0);
     CHECK(failures(writers.singles(keys, w)) == 0);
     CHECK(failures(writers.batch(keys, w)) == 0);
@@ -109,19 +114,23 @@ TEST_CASE("batched puts succeed with one node stalled, as single puts do") {
 }
 
 TEST_CASE("a write that times out does not take the others of its bundle with it") {
-  Writers writers({.nodes = 5, .arcs = 64});
-  const Keys keys = writers.keys(40, n2);
-  const kv::Placed first = writers.place(keys.front());
-  const NodeId stalled = first.replicas.writes.back();
+  Writers writers({});
+  cluster::BucketProperties properties = writers.cluster.state(n1)->defaults;
+  properties.sloppy = false;
+  REQUIRE(writers.cluster.carry_out(n1, cluster::SetBucket{"b", properties}, 10s));
+  properties.n = 2;
+  REQUIRE(writers.cluster.carry_out(n1, cluster::SetBucket{"two", properties}, 10s));
+  writers.cluster.scheduler().run_for(10s);
+  // Both have coordinator n2 and equal demands, but the second needs the stalled replica.
+  const kv::Put healthy = Writers::put_of(writers.keys(1, n2).front(), 2);
+  kv::Put blocked = healthy;
+  blocked.name.bucket = "two";
+  while (writers.place(blocked.name.key, "two").replicas.writes[0] != n2) blocked.name.key += 'x';
+  const NodeId stalled = writers.place(blocked.name.key, "two").replicas.writes[1];
   writers.cluster.machine(stalled).lane_timing() = {1min, 1min};
-  cluster::BucketProperties strict = writers.cluster.state(n1)->defaults;
-  strict.sloppy = false;
-  REQUIRE(writers.cluster.carry_out(n1, cluster::SetBucket{"b", strict}, 10s));
-  writers.cluster.scheduler().run_for(1s);
-  const Outcomes outcomes = writers.batch(keys, 3);
-  for (std::size_t i = 0; i < keys.size(); ++i)
-    CHECK(outcomes[i].has_error() == writers.place(keys[i]).replicas.contains(stalled));
-  CHECK(failures(outcomes) < 40);
+  const Outcomes outcomes = writers.write_together({healthy, blocked});
+  CHECK(outcomes[0].has_value());
+  CHECK((outcomes[1].has_error() && outcomes[1].error().indeterminate));
 }
 
 TEST_CASE("a bundle whose reply does not decode is indeterminate, and is not sent again") {

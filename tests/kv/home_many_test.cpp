@@ -139,6 +139,7 @@ TEST_CASE("a write that waits for the disk does not delay the others of its grou
   REQUIRE(t.a().db().compact_sync());
   t.a().power_loss();
   t.a().start();
+  t.a().machine().disk().set_cache_misses(1000);
   t.a().put(100, "in memory");
   REQUIRE(t.a().reader().read_cached(arc1, key_of(1)).error().code == ErrorCode::would_block);
   const Results results = coordinate(t.a(), writes(t.a(), {1, 100}));
@@ -154,6 +155,7 @@ TEST_CASE("a group may need more keys from the disk than can wait for it at once
   REQUIRE(t.a().db().compact_sync());
   t.a().power_loss();
   t.a().start();
+  t.a().machine().disk().set_cache_misses(1000);
   const Results results = coordinate(t.a(), writes(t.a(), keys));
   CHECK(std::ranges::all_of(results, [](const auto& each) { return each && each->existed; }));
 }

@@ -229,6 +229,24 @@ class Roles(Users, ClusterTest):
         self.ouro("user", "delete", "shop")
         self.ouro("role", "show", "missing", code=3)
 
+    def test_the_commands_keep_what_is_omitted_and_guard_the_last_admin(self):
+        def after(*arguments):
+            self.ouro("user", "set", "kept", *arguments)
+            user = self.admin.ask("GET", "/v1/auth/users/kept").json()
+            return user["roles"], user.get("rate_limit")
+        self.assertEqual(after("monitor"), (["monitor"], None))
+        self.assertEqual(after("--rate-limit", "500"), (["monitor"], 500))
+        self.assertEqual(after("operator"), (["operator"], 500))
+        self.assertEqual(after("--no-roles", "--rate-limit", "0"), ([], None))
+        self.ouro("user", "delete", "admin", code=2)
+        self.ouro("user", "set", "admin", "monitor", code=2)
+        after("admin")
+        self.ouro("user", "delete", "kept")
+        self.assertEqual(self.admin.ask("GET", "/v1/auth/users/admin").json()["roles"], ["admin"])
+        for grant, warns in (("read:orders/t1/*", True), ("read:*/t1/", False)):
+            done = run_ouro("role", "set", "star", grant, *self.cluster.cli_flags())
+            self.assertEqual((done.returncode, b"not a wildcard" in done.stderr), (0, warns))
+
     def test_a_node_that_was_down_is_named_and_returns_with_the_change(self):
         revoked, kept = self.add_tenant("gone"), self.add_tenant("stays")
         self.cluster.kill("n3")

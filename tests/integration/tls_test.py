@@ -136,6 +136,7 @@ class SetUp(SecureNodesTest):
         printed = [tool("sh", "-c", line + " --fail --noproxy '*'")
                    for line in re.findall(r"^  (curl .*)$", output.read_text(), re.M)]
         self.assertEqual(len(printed), 3)
+        self.assertNotIn("Bearer", output.read_text())  # it would be among the arguments of curl
         self.assertTrue(printed[1].endswith(b'{"country":"PT"}'), printed)
 
     def test_certificates_pass_strict_verification_and_keys_are_private(self):

@@ -3,6 +3,7 @@
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "cli/tls/security_directory.hpp"
@@ -14,6 +15,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,7 +33,8 @@ struct AccessArguments {
   std::string name, verb, resource, file;
   std::vector<std::string> words;
   std::optional<std::uint64_t> ttl;
-  std::uint32_t rate_limit = 0;
+  std::optional<std::uint32_t> rate_limit;
+  bool no_roles = false, yes = false;
 
   std::string target(std::string_view collection) const {
     return fmt::format("/v1/auth/{}/{}", collection, percent_encode(name, false));
@@ -137,17 +142,86 @@ Request json_request(std::string method, std::string target, const Json& body) {
 
 int run_role_set(const AccessArguments& arguments) {
   Json grants = Json::array();
-  for (const std::string& word : arguments.words) grants.push_back(typed_grant(word));
+  for (const std::string& word : arguments.words) {
+    grants.push_back(typed_grant(word));
+    if (grants.back().value("prefix", "").find('*') != std::string::npos)
+      say("warning: the * in the prefix of " + escaped(word) +
+          " is not a wildcard; a prefix covers every key that begins with it");
+  }
   return send_access_change(
       arguments.reach, json_request("PUT", arguments.target("roles"), Json{{"grants", grants}}),
       "role " + arguments.name + " was saved");
 }
 
+bool lists_admin(const Json& roles) {
+  return std::find(roles.begin(), roles.end(), "admin") != roles.end();
+}
+
+/// A user before a change.
+struct CurrentUser {
+  int code = done;  ///< Otherwise the users could not be read, and the error was reported.
+  Json document{{"roles", Json::array()}};
+  bool only_admin = false;
+};
+
+CurrentUser current_user(const AccessArguments& arguments) {
+  Reach reach = arguments.reach;
+  reach.json = reach.curl = false;
+  CurrentUser current;
+  current.code = ask_and_print(reach, {"GET", "/v1/auth/users"}, [&](const Json& all) {
+    unsigned admins = 0;
+    for (const Json& user : all.at("users")) {
+      if (lists_admin(user.at("roles"))) ++admins;
+      if (user.at("name") == arguments.name) current.document = user;
+    }
+    current.only_admin = admins == 1 && lists_admin(current.document.at("roles"));
+    return std::string();
+  });
+  return current;
+}
+
+/// Returns the exit code unless it is confirmed that no user will have the role admin.
+std::optional<int> confirm_loss_of_admin(const AccessArguments& arguments) {
+  if (arguments.yes || arguments.reach.curl) return std::nullopt;
+  const std::string fact = arguments.name + " is the only user with the role admin";
+  if (!is_terminal(STDIN_FILENO)) {
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              fact + "; pass --yes to leave the cluster without one");
+    return wrong_usage;
+  }
+  if (agreed(fact + ". Leave the cluster without one?")) return std::nullopt;
+  say("nothing was changed");
+  return failed;
+}
+
 int run_user_set(const AccessArguments& arguments) {
-  Json user{{"roles", arguments.words}};
-  if (arguments.rate_limit != 0) user["rate_limit"] = arguments.rate_limit;
+  const CurrentUser current = current_user(arguments);
+  if (current.code != done) return current.code;
+  const bool keeps_roles = arguments.words.empty() && !arguments.no_roles;
+  Json user{{"roles", keeps_roles ? current.document.at("roles") : Json(arguments.words)}};
+  const std::uint32_t limit =
+      arguments.rate_limit.value_or(current.document.value("rate_limit", std::uint32_t{0}));
+  if (limit != 0) user["rate_limit"] = limit;
+  if (current.only_admin && !lists_admin(user.at("roles")))
+    if (const auto code = confirm_loss_of_admin(arguments)) return *code;
   return send_access_change(arguments.reach, json_request("PUT", arguments.target("users"), user),
                             "user " + arguments.name + " was saved");
+}
+
+int run_user_delete(const AccessArguments& arguments) {
+  if (!arguments.yes && !arguments.reach.curl) {
+    const CurrentUser current = current_user(arguments);
+    if (current.code != done) return current.code;
+    if (current.only_admin)
+      if (const auto code = confirm_loss_of_admin(arguments)) return *code;
+  }
+  return send_access_change(arguments.reach, {"DELETE", arguments.target("users")},
+                            "user " + arguments.name + " was deleted");
+}
+
+int run_role_delete(const AccessArguments& arguments) {
+  return send_access_change(arguments.reach, {"DELETE", arguments.target("roles")},
+                            "role " + arguments.name + " was deleted");
 }
 
 Status check_new_token_file(const std::string& path) {
@@ -262,9 +336,9 @@ class AccessGroup {
   Chosen& chosen_;
 };
 
-/// `list`, `show` and `delete` of roles or users. `table` renders an array of them.
+/// `list` and `show` of roles or users. `table` renders an array of them.
 void add_collection(AccessGroup& group, const std::string& kind, const std::string& example,
-                    const std::string& deletion, const Render& table) {
+                    const Render& table) {
   const std::string plural = kind + "s", title = kind == "role" ? "ROLE" : "USER";
   group.add("list", "", "List the " + plural, "  ouro " + kind + " list",
             [=](const AccessArguments& arguments) {
@@ -275,11 +349,6 @@ void add_collection(AccessGroup& group, const std::string& kind, const std::stri
             [=](const AccessArguments& arguments) {
               return ask_and_print(arguments.reach, {"GET", arguments.target(plural)},
                                    [&](const Json& one) { return table(Json::array({one})); });
-            });
-  group.add("delete", title, deletion, "  ouro " + kind + " delete " + example,
-            [=](const AccessArguments& arguments) {
-              return send_access_change(arguments.reach, {"DELETE", arguments.target(plural)},
-                                        kind + " " + arguments.name + " was deleted");
             });
 }
 
@@ -296,18 +365,27 @@ void add_role_commands(CLI::App& app, Chosen& chosen) {
       .add_option("GRANT", group.arguments->words,
                   "VERB,...[:BUCKET[/PREFIX]]; the bucket * stands for all buckets")
       ->required();
-  add_collection(group, "role", "tenant1", "Delete a role and take it from its users", role_table);
+  add_collection(group, "role", "tenant1", role_table);
+  group.add("delete", "ROLE", "Delete a role and take it from its users",
+            "  ouro role delete tenant1", run_role_delete);
 }
 
 void add_user_commands(CLI::App& app, Chosen& chosen) {
   AccessGroup group(app, chosen, "user", "Manage users",
                     "  ouro user set shop tenant1\n  ouro user list");
-  CLI::App& set = group.add("set", "USER", "Create a user, or replace its roles and rate limit",
+  CLI::App& set = group.add("set", "USER", "Create or change a user; what is omitted is kept",
                             "  ouro user set shop tenant1 monitor --rate-limit 500", run_user_set);
-  set.add_option("ROLE", group.arguments->words, "All roles of the user");
+  CLI::Option* const roles =
+      set.add_option("ROLE", group.arguments->words, "All roles of the user");
+  set.add_flag("--no-roles", group.arguments->no_roles, "Remove all roles")->excludes(roles);
   set.add_option("--rate-limit", group.arguments->rate_limit,
-                 "Requests per second on each node; no limit by default");
-  add_collection(group, "user", "shop", "Delete a user and revoke its tokens", user_table);
+                 "Requests per second on each node; 0 removes the limit");
+  add_collection(group, "user", "shop", user_table);
+  CLI::App& remove = group.add("delete", "USER", "Delete a user and revoke its tokens",
+                               "  ouro user delete shop", run_user_delete);
+  for (CLI::App* const command : {&set, &remove})
+    command->add_flag("--yes", group.arguments->yes,
+                      "Do not prompt before removing the last admin");
 }
 
 void add_token_commands(CLI::App& app, Chosen& chosen) {

@@ -8,6 +8,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "net/disk/posix_file_system.hpp"
+#include "net/os/secret_file.hpp"
 #include "net/os/system_random.hpp"
 
 #include <fmt/format.h>
@@ -58,6 +59,17 @@ std::string dir_option(const DemoCommand& command) {
   return command.dir == absolute_path(DemoCommand().dir) ? "" : " --dir " + command.dir;
 }
 
+/// curl reads the header from a file, which keeps the token out of the process list.
+std::string secure_curl(const DemoState& state, const std::string& token_file) {
+  Connection connection{endpoints_of(state), state.credentials, token_file};
+  const std::string header_file = token_file + ".header";
+  const std::string header = "Authorization: Bearer " + state.credentials.token + "\n";
+  if (!net::write_credential_file(header_file, header, net::FileAccess::owner))
+    return curl_command(connection);
+  connection.credentials.token.clear();
+  return curl_command(connection) + " -H @" + shell_quoted(header_file);
+}
+
 /// The dashboard's address and commands to try.
 std::string examples_for(const DemoState& state, const std::string& token_file) {
   const bool secure = !state.credentials.ca_file.empty();
@@ -69,8 +81,8 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
       "'{{\"country\":\"PT\"}}'\n"
       "  {0} -i {2}/v1/kv/cities/lisbon\n"
       "  {0} {1}/v1/ring/locate/cities/lisbon\n\n",
-      secure ? curl_command({endpoints_of(state), state.credentials, token_file}) : "curl", first,
-      typed(state.members.back()), secure ? "" : "http://");
+      secure ? secure_curl(state, token_file) : "curl", first, typed(state.members.back()),
+      secure ? "" : "http://");
   if (!secure) return text;
   return text + fmt::format(
                     "Sign in to the dashboard with the token in {}\nFor the ouro command:\n"

@@ -97,7 +97,7 @@ class ClangTidy:
             done = subprocess.run(
                 [self.program, "--quiet", f"--config-file={self.root}/.clang-tidy",
                  "--header-filter=/(" + "|".join(map(re.escape, names)) + ")$", unit.name, "--", "-std=c++20", "-w",
-                 f"-I{self.root}", f"-I{self.root}/src", *(self.flags_of(names[0]) or ())],
+                 f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include", *(self.flags_of(names[0]) or ())],
                 cwd=self.build, check=False, capture_output=True, text=True)
         faulty = {os.path.normpath(path) for path in FINDING.findall(done.stdout)}
         if done.returncode != 0:

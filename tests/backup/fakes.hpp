@@ -125,7 +125,7 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
-      return Result<ClusterInfo>({id, environment.wall(), era, 3, 2, down});
+      return Result<ClusterInfo>(ClusterInfo{id, environment.wall(), era, 3, 2, down});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }

@@ -71,10 +71,13 @@ TEST_CASE("columns are aligned and lines have no trailing spaces") {
   CHECK(aligned({{"é", "b"}, {"aa", "b"}}) == "é   b\naa  b\n");
   want_colours(true);
   const std::string dead = state_word("dead"), alive = state_word("alive");
+  const std::string coloured = aligned({{dead, "b"}, {alive, "b"}});
   want_colours(false);
   CHECK(dead == "\x1b[31mdead\x1b[0m");
   CHECK(alive == "alive");
-  CHECK(aligned({{dead, "b"}, {alive, "b"}}) == dead + "   b\nalive  b\n");
+  CHECK(coloured == dead + "   b\nalive  b\n");
+  // Without colours, the same bytes can only be a user's text.
+  CHECK(aligned({{dead}}) == "\\x1b[31mdead\\x1b[0m\n");
 }
 
 TEST_CASE("a ring is drawn with a letter for each arc") {

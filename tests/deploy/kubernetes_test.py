@@ -41,7 +41,7 @@ def dropped_fields(manifest):
                 yield from compare(value, kept_value, path)
     converted = Host().run("kubectl-convert", "--local", "--validate=false", "-f", "-", "-o", "json",
                            f"--output-version={manifest['apiVersion']}", input=json.dumps(manifest))
-    return list(compare(manifest, json.loads(converted.stdout), manifest["kind"]))
+    return list(compare(manifest, json.loads(converted.stdout)["items"][0], manifest["kind"]))
 
 
 def projected_volume(files, group, mode):
@@ -241,11 +241,11 @@ class Pods(unittest.TestCase):
                 self.start(ordinal)
             self.wait_for_probes()
             self.ouro("hints sync ouro-0")
-            self.assertEqual(self.ouro("get cities faro --r 3").strip(), "PT")
+            self.assertEqual(self.ouro("get cities faro -r 3").strip(), "PT")
 
         self.replace_volume(2)
         self.assertEqual(self.members(), members)
-        self.assertEqual(self.ouro("get cities faro --r 3").strip(), "PT")
+        self.assertEqual(self.ouro("get cities faro -r 3").strip(), "PT")
 
     def replace_volume(self, ordinal):
         name = f"ouro-{ordinal}"
@@ -253,7 +253,7 @@ class Pods(unittest.TestCase):
         del self.claims[name]
         self.start(ordinal)
         self.assertEqual(self.pods[name][1].process.wait(120), 1)
-        sandbox.wait_until(lambda: "marked" in self.ouro(f"cluster lost {name} --yes && echo marked || true"),
+        sandbox.wait_until(lambda: "marked" in self.ouro(f"cluster lost {name} && echo marked || true"),
                            lambda: f"{name} is declared lost")
         self.ouro(f"cluster leave {name}")
         self.rebalance()

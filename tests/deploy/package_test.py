@@ -31,7 +31,7 @@ def libraries():
 def tools():
     """The same with what a typical machine has too. Its systemd does not run."""
     root = Root(libraries())
-    root.install("curl", "haproxy", "man-db", "python3", "systemd")
+    root.install("ca-certificates", "curl", "haproxy", "man-db", "python3", "systemd")
     return root.freeze()
 
 

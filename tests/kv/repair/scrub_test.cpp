@@ -90,7 +90,8 @@ TEST_CASE("a value that changed behind its clock is named by the scrub and left 
   t.scheduler.run_for(4min);
   const std::vector<std::string> findings = t.findings();
   REQUIRE_FALSE(findings.empty());
-  for (const std::string& finding : findings) CHECK(finding.starts_with("bucket/k0000007 is not"));
+  for (const std::string& finding : findings)
+    CHECK(finding.starts_with("bucket/k0000007 is different"));
   CHECK(t.b().values(7) == Values{"rotten"});
   CHECK(t.a().values(7) == Values{"v"});
 }
@@ -103,8 +104,8 @@ TEST_CASE("a difference hides none of those that come after it", "[repair]") {
   REQUIRE(t.j().deliver(far));
   t.spoil(t.b(), second_half);
   t.scheduler.run_for(1min);
-  CHECK(t.names("bucket/k0000007 is not"));
-  CHECK(t.names("bucket/k1000000 is not"));
+  CHECK(t.names("bucket/k0000007 is different"));
+  CHECK(t.names("bucket/k1000000 is different"));
 }
 
 // The stamp decides who wins.

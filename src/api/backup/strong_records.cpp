@@ -106,7 +106,8 @@ Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, In
   const strong::Outcome<strong::HeldLocks> held =
       co_await with.strong->list_locks(target, std::string(), 1);
   if (!held) co_return transfer_problem(held.error());
-  co_return held->locks.empty();
+  const bool none = held->locks.empty();
+  co_return none;
 }
 
 }  // namespace ouro::api

@@ -24,8 +24,8 @@ class Together {
 
   /// Writes of different keys by one deadline: one message for each node and one batch for each
   /// disk carry them all, so that a hundred cost little more than a few. Answers in their order.
-  /// What is out of the ordinary (a key whose replicas change or are away, an idempotency key) is
-  /// left for Coordinator::put() and remove().
+  /// Store passes them all through its WritePipeline. An implementation may leave a write out:
+  /// the caller then uses Coordinator::put() or remove().
   virtual Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                            TraceContext trace) = 0;
 };

@@ -24,11 +24,12 @@ inline std::vector<std::string> backup_corpus() {
   std::string records;
   append_record(records, {"key", {{"text/plain", "", 5, "new"}, {"a/b", "\1m\1v", 0, ""}}});
   append_record(records, {"\xff", {{"", "", 0, "value"}}});
-  std::vector<std::string> inputs{
-      parts, "\2" + records, "\2" + encode_record_page({"cursor", 9, {"n3"}, records}),
+  const std::string listing =
       "\3<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>t&amp;"
       "</NextContinuationToken><Contents><Key>chunks/1f/1f2e</Key><LastModified>"
-      "2026-12-25T23:33:30.000Z</LastModified></Contents></ListBucketResult>",
+      "2026-12-25T23:33:30.000Z</LastModified></Contents></ListBucketResult>";
+  std::vector<std::string> inputs{
+      parts, "\2" + records, "\2" + encode_record_page({"cursor", 9, {"n3"}, records}), listing,
       "\3<?xml version=\"1.0\"?><Error><Code>SlowDown</Code><Message>Wait</Message></Error>"};
   for (const std::string& object : {sealed, seal_journal({"id", 1, {2, 3}, 4, 5}, random),
                                     seal_object({ObjectKind::chunk, {}, records}, nullptr, random)})

@@ -64,7 +64,7 @@ Status ArcGate::admit(ArcId arc, Epoch epoch) {
 Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
   if (parts_.reader.rebuilding().seals(arc))
     return Error{ErrorCode::busy, "corrupt data of " + named(arc) + " is being removed"};
-  if (const Status in = enter(arc); !in) return in;
+  if (Status in = enter(arc); !in) return in;
   if (state_.dropping(arc)) return being_dropped(arc);
   for (const ArcId other : state_.alone)
     if (other != arc && overlap(other, arc)) return being_dropped(other);
@@ -76,7 +76,7 @@ Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
                                              std::to_string(changed)};
   ArcState& state = state_.arcs[arc];
   if (state.looked_at == changed) return {};
-  if (const Status parted = part(arc); !parted) return parted;
+  if (Status parted = part(arc); !parted) return parted;
   // The news may have come between the two looks: then this is a request of before.
   if (parts_.fence->changed_at(arc) != changed) return admit_stream(arc, epoch);
   state.looked_at = changed;
@@ -84,7 +84,7 @@ Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
 }
 
 Status ArcGate::load_now(ArcId arc, Keys::iterator key) {
-  if (const Status in = enter(arc); !in) return in;
+  if (Status in = enter(arc); !in) return in;
   // A request of before that comes late must not say where the key's changes are counted.
   if (state_.parted_from(arc, key->first)) return counted_elsewhere();
   key->second.arc = arc;
@@ -111,13 +111,13 @@ Task<Status> ArcGate::load_key(ArcId arc, Keys::iterator key, Instant deadline) 
 }
 
 Status ArcGate::arrive(ArcId arc) {
-  if (const Status in = enter(arc); !in) return in;
+  if (Status in = enter(arc); !in) return in;
   return part(arc);
 }
 
 Status ArcGate::enter(ArcId arc) {
   if (arc.bits > state_.bits || state_.uncut)
-    if (const Status followed = follow(arc.bits); !followed) return followed;
+    if (Status followed = follow(arc.bits); !followed) return followed;
   if (arc.bits < state_.bits || !state_.at_home(arc)) return unknown_arc();
   return {};
 }
@@ -134,14 +134,14 @@ Status ArcGate::follow(unsigned bits) {
       return entry.first.bits < state_.bits && !entry.second.halved;
     });
     if (coarse == state_.arcs.end()) break;
-    if (const Status cut = halve(coarse->first, coarse->second); !cut) return cut;
+    if (Status cut = halve(coarse->first, coarse->second); !cut) return cut;
   }
   state_.uncut = false;
   std::vector<ArcId> ids;
   for (const auto& [id, arc] : state_.arcs)
     if (!arc.halved) ids.push_back(id);
   for (const ArcId id : ids)
-    if (const Status parted = part(id); !parted) return parted;
+    if (Status parted = part(id); !parted) return parted;
   return {};
 }
 
@@ -158,7 +158,7 @@ Status ArcGate::halve(ArcId id, ArcState& whole) {
   cut_in_two(batch, id, rows);
   const bool had_rows = !batch.empty();
   if (had_rows) {
-    if (const Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
+    if (Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
     state_.halved.push_back(id);
   }
   whole.passed.restart();
@@ -208,9 +208,9 @@ Status ArcGate::part(ArcId arc) {
   for (const ArcId part : parts_of(shared, state.parted, *view))
     state_.arcs[part].counter = std::max(state_.arcs[part].counter, state.counter);
   if (state.dropping) {
-    if (const Status dropped = drop_parts(shared, state, *view); !dropped) return dropped;
+    if (Status dropped = drop_parts(shared, state, *view); !dropped) return dropped;
   } else if (state.clock_row) {
-    if (const Status given = give_parts(shared, state, *view); !given) return given;
+    if (Status given = give_parts(shared, state, *view); !given) return given;
   }
   state.parted = view->youngest();
   // Nobody waits here for the marks of unsettled keys: there may be any number of them.
@@ -234,8 +234,8 @@ Status ArcGate::give_parts(ArcId id, ArcState& arc, const cluster::View& view) {
     if (!passed.empty()) batch.put(clocks_table, stream_key(part), passed.encode());
   }
   if (!parts.empty())
-    if (const Status logged = copy_log(batch, id, parts, view); !logged) return logged;
-  if (const Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
+    if (Status logged = copy_log(batch, id, parts, view); !logged) return logged;
+  if (Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
   arc.grown = true;  // its marks may all have left it
 
   for (const ArcId part : parts) {
@@ -289,7 +289,7 @@ Status ArcGate::drop_parts(ArcId id, ArcState& arc, const cluster::View& view) {
   engine::Batch batch;
   for (const ArcId part : parts) batch.put(clocks_table, drop_key(part), std::string());
   if (batch.empty()) return {};
-  if (const Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
+  if (Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
   for (const ArcId part : parts) state_.arcs[part].dropping = true;
   return {};
 }

@@ -125,6 +125,7 @@ Task<bool> ReplicaSet::reconcile() {
     done = surveyed.has_value();
   }
   std::vector<ShardId> ids;  // those to open first
+  ids.reserve(assigned_.size() + stored_.size());
   for (const auto& [id, assignment] : assigned_) ids.push_back(id);
   for (const ShardId id : stored_)
     if (!assigned_.contains(id)) ids.push_back(id);

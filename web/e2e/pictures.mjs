@@ -13,6 +13,7 @@ const cities = ['lisbon', 'porto', 'braga', 'faro', 'coimbra', 'aveiro', 'viseu'
 const only = process.argv.slice(2);
 const demo = await Demo.start();
 const browser = await openBrowser();
+const taken = [];
 let busy = true;
 
 const city = (name, more = {}) => JSON.stringify({ name, country: 'PT', river: 'Tejo', people: 545_796, ...more });
@@ -41,10 +42,10 @@ async function shoot(name, hash, begin = () => sleep(2000)) {
     pages.push({ page, file: `${folder}${name}-${colorScheme}` });
   }
   await begin(pages[0].page);
+  for (const { page } of pages) await page.getByText('Loading…').first().waitFor({ state: 'hidden', timeout: 120_000 });
   await Promise.all(pages.map(({ page, file }) => page.screenshot({ path: `${file}.png` })));
   for (const { page, file } of pages) {
-    execFileSync('cwebp', ['-quiet', '-near_lossless', '60', '-z', '8', `${file}.png`, '-o', `${file}.webp`]);
-    rmSync(`${file}.png`);
+    taken.push(file);
     await page.close();
   }
 }
@@ -55,9 +56,10 @@ try {
   const seen = (await demo.ask('/v1/kv/cities/lisbon')).headers.get('Ouro-Context');
   await put('cities/lisbon', city('Lisboa'), { 'Ouro-Context': seen });
   await put('cities/lisbon', city('Lisbon', { people: 548_703 }), { 'Ouro-Context': seen }, 1);
-  const many = Array.from({ length: 20_000 }, (_, i) => i);
-  const fill = async () => { while (many.length) await put(`archive/${many.pop()}`, 'x'.repeat(4000)); };
-  await Promise.all(Array.from({ length: 16 }, fill));
+  for (let first = 0; first < 20_000; first += 200) {
+    const ops = Array.from({ length: 200 }, (_, i) => ({ op: 'put', bucket: 'archive', key: `${first + i}`, value: 'x'.repeat(4000) }));
+    await (await demo.ask('/v1/batch', { method: 'POST', body: JSON.stringify({ ops }) })).arrayBuffer();
+  }
 
   const clients = Array.from({ length: 9 }, (_, i) => client(i));
   await sleep(warm_seconds * 1000);
@@ -91,4 +93,9 @@ try {
   busy = false;
   await browser.close();
   await demo.end();
+  // Compression comes last, because it would stall the clients and leave gaps in the charts.
+  for (const file of taken) {
+    execFileSync('cwebp', ['-quiet', '-near_lossless', '60', '-z', '8', `${file}.png`, '-o', `${file}.webp`]);
+    rmSync(`${file}.png`);
+  }
 }

@@ -199,7 +199,7 @@ std::vector<Dump> count_instructions(const Settings& settings, const std::string
     return dump.total() > 0 ? std::optional(std::move(dump)) : std::nullopt;
   };
   const auto rest = [] {
-    std::this_thread::sleep_for(std::chrono::seconds(5));
+    std::this_thread::sleep_for(std::chrono::seconds(10));  // the longest period of that work
     return true;
   };
   rest();  // for the work that loading left
@@ -209,8 +209,11 @@ std::vector<Dump> count_instructions(const Settings& settings, const std::string
   for (const Profiled& asked : std::span(profiled).first(count)) {
     std::optional<Dump> dump = record([&] { return ask(*running, asked); });
     if (!dump) return {};
+    const double measured = dump->total();
     dump->subtract(*idle);
     show(asked, *dump);
+    std::printf("Subtracted as idle work: %.0f instructions\n",
+                (measured - dump->total()) / static_cast<double>(asked.counted()));
     dumps.push_back(*std::move(dump));
   }
   return dumps;

@@ -332,7 +332,7 @@ class Run {
         api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
         *config_.bind, self.peer_port, config_.data_dir);
     const std::string serving =
-        fmt::format("{} serves {}://{}:{} (nodes: port {}), data in {}", name,
+        fmt::format("{} serves {}://{}:{} (peer port {}), data in {}", name,
                     tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
                     self.peer_port, config_.data_dir);
     print_now(serving);

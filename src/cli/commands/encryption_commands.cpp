@@ -86,7 +86,9 @@ int run_keygen(const EncryptionArguments& arguments) {
       fmt::format("wrote this master key to {}; back the file up, because the data cannot be read "
                   "without it",
                   arguments.file));
-  if (arguments.rotate) say("run `ouro encryption rewrite` to move existing files to the new key");
+  if (arguments.rotate)
+    say("copy it over the key file of every node and over any nodes/NAME/master.key, then run "
+        "`ouro encryption rewrite` to move existing files to the new key");
   return done;
 }
 

@@ -86,9 +86,9 @@ void tell_problem(const client::Answer& answer, const KeyCommand& command) {
   if (answer.status == 404 && command.what != KeyCommand::What::put) {
     say_error(name + " does not exist", "");
   } else if (answer.status == 300) {
-    say_error(
-        name + " has several concurrent values",
-        "pass --siblings to print them as JSON, then put the merged value with their context");
+    say_error(name + " has several concurrent values",
+              "run `ouro resolve` to choose or merge them; or pass --siblings to print them as "
+              "JSON, then put the merged value with their context");
   } else {
     const std::string what =
         answer.detail.empty() ? "the node returned an error without details" : answer.detail;

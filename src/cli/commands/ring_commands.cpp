@@ -133,14 +133,14 @@ Result<std::string> outage_text(std::string_view json) try {
   for (const Json& of : outage.at("by_n")) {
     std::string buckets = joined(of.at("buckets"));
     if (of.value("buckets_truncated", false)) buckets += " and more";
-    if (of.at("defaults").get<bool>()) buckets = buckets == "-" ? "all" : "all others, " + buckets;
+    if (of.at("defaults").get<bool>())
+      buckets = buckets == "-" ? "all" : "any with the default N, and " + buckets;
     rows.push_back({std::to_string(of.at("n").get<unsigned>()), arcs_text(of.at("no_reads"), total),
                     arcs_text(of.at("no_writes"), total), arcs_text(of.at("no_replica"), total),
                     std::move(buckets)});
   }
-  return fmt::format(
-      "With {} down, the arcs that remain readable, writable, and have a live replica:\n\n{}",
-      joined(outage.at("down")), aligned(rows));
+  return fmt::format("Arcs still available with {} down (DATA: at least one replica is up):\n\n{}",
+                     joined(outage.at("down")), aligned(rows));
 } catch (const Json::exception&) {
   return not_understood();
 }

@@ -23,7 +23,7 @@ constexpr std::array<ShardFaultKind, 5> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
-    {"shard_degraded", "leads, with fewer voters than it should have,",
+    {"shard_degraded", "has too few voters in",
      [](const strong::ReplicaReport& replica) { return replica.missing_voters > 0; }, true},
     {"shard_large", "has more than 4 GiB in",
      [](const strong::ReplicaReport& replica) {

@@ -60,7 +60,7 @@ function bodyProblems(place, content, type, bytes) {
   if (!match) return bytes.length === 0 ? [] : [`a body of type "${name}" is not in the contract`];
   if (!content[match].schema) return [];
   const text = bytes.toString("utf8");
-  return problems([...place, "content", match, "schema"], name.endsWith("json") ? JSON.parse(text) : text);
+  return problems([...place, "content", match, "schema"], /[/+]json$/.test(name) ? JSON.parse(text) : text);
 }
 
 function headerProblems(place, headers, record) {

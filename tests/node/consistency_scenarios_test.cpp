@@ -201,7 +201,9 @@ TEST_CASE("a healthy strong bucket holds no elections and fails no request", "[S
   const std::size_t failures_before = stage.transport.failures();
   stage.transport.complete(stage.campaign.run(90s));
   stage.transport.complete(stage.campaign.verify());
-  CHECK(stage.campaign.violations() == std::vector<std::string>());
+  const std::vector<std::string> violations = stage.campaign.violations();
+  CAPTURE(violations);
+  CHECK(violations.empty());
   CHECK(stage.transport.failures() == failures_before);
   CHECK(terms() == terms_before);
 }

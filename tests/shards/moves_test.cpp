@@ -15,7 +15,8 @@ NodeId add_node(ShardCluster& cluster) {
 }
 
 void carry_out(ShardCluster& cluster, cluster::CommandBody command) {
-  REQUIRE(cluster.sim.carry_out(cluster.any(), std::move(command), 10s).has_value());
+  const auto carried_out = cluster.sim.carry_out(cluster.any(), std::move(command), 10s);
+  REQUIRE(carried_out.has_value());
 }
 
 bool votes_anywhere(ShardCluster& cluster, NodeId node) {

@@ -38,7 +38,8 @@ class Disk {
     if (committed) writes.committed = ready.entries;
     engine::Batch batch;
     REQUIRE(stage_turn(batch, shard, replica.position, writes).has_value());
-    REQUIRE(db_->commit_sync(std::move(batch), engine::Durability::disk).has_value());
+    const auto synced = db_->commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(synced.has_value());
   }
 
   bool has(const std::string& key) {

@@ -45,9 +45,9 @@ std::string make_noise() {
   return noise;
 }
 
-/// Updates of the keys below `end`, in steps of `step`.
-client::OperationSource each_key(std::uint64_t end, unsigned step) {
-  return [key = std::uint64_t{0}, end, step]() mutable -> std::optional<client::Operation> {
+/// Updates of the keys from `first` to before `end`, in steps of `step`.
+client::OperationSource each_key(std::uint64_t first, std::uint64_t end, unsigned step) {
+  return [key = first, end, step]() mutable -> std::optional<client::Operation> {
     if (key >= end) return std::nullopt;
     return client::Operation{client::Action::insert, std::exchange(key, key + step), 0};
   };
@@ -68,10 +68,17 @@ class Trial {
     const Form form{.value = std::string(value_bytes, 'v'), .batch = batch, .noise = noise};
     client::LoadOptions options = load_options(0, 300);
     options.connections = 6;
-    // A new cluster may reject its first writes, so one batch is repeated until it succeeds.
-    for (int attempt = 0; attempt < 40 && !write_all(options, form, batch); ++attempt)
-      std::this_thread::sleep_for(std::chrono::milliseconds(250));
-    return write_all(options, form, keys_);
+    // Writes are rejected while a new cluster forms, and while compaction is behind.
+    constexpr std::uint64_t chunk = 30 * batch;
+    constexpr int attempts_max = 120;
+    for (std::uint64_t first = 0; first < keys_; first += chunk) {
+      const std::uint64_t count = std::min(chunk, keys_ - first);
+      for (int attempt = 1; !write_all(options, form, first, count); ++attempt) {
+        if (attempt == attempts_max) return false;
+        std::this_thread::sleep_for(std::chrono::milliseconds(500));
+      }
+    }
+    return true;
   }
 
   /// `rate`: of an open loop, or 0.
@@ -111,7 +118,7 @@ class Trial {
     while (Clock::now() - began < std::chrono::seconds(30)) {
       options.duration = seconds(0.1) + (Clock::now() - began) / 20;
       const Clock::time_point next = Clock::now() + seconds(0.1);
-      if (write_all(options, {"v"}, options.connections))
+      if (write_all(options, {"v"}, 0, options.connections))
         return Figures{{"seconds", std::chrono::duration<double>(Clock::now() - began).count()}};
       std::this_thread::sleep_until(next);
     }
@@ -135,8 +142,9 @@ class Trial {
     return options;
   }
 
-  bool write_all(const client::LoadOptions& options, const Form& form, std::uint64_t keys) const {
-    const auto result = run(options, form, each_key(keys, form.batch));
+  bool write_all(const client::LoadOptions& options, const Form& form, std::uint64_t first,
+                 std::uint64_t keys) const {
+    const auto result = run(options, form, each_key(first, first + keys, form.batch));
     return result && result->failed == 0 && result->operations() * form.batch >= keys;
   }
 

@@ -231,8 +231,8 @@ class Roles(Users, ClusterTest):
 
     def test_the_commands_keep_what_is_omitted_and_guard_the_last_admin(self):
         def after(*arguments):
-            self.ouro("user", "set", "kept", *arguments)
-            user = self.admin.ask("GET", "/v1/auth/users/kept").json()
+            self.ouro("user", "set", "partial", *arguments)
+            user = self.admin.ask("GET", "/v1/auth/users/partial").json()
             return user["roles"], user.get("rate_limit")
         self.assertEqual(after("monitor"), (["monitor"], None))
         self.assertEqual(after("--rate-limit", "500"), (["monitor"], 500))
@@ -241,7 +241,7 @@ class Roles(Users, ClusterTest):
         self.ouro("user", "delete", "admin", code=2)
         self.ouro("user", "set", "admin", "monitor", code=2)
         after("admin")
-        self.ouro("user", "delete", "kept")
+        self.ouro("user", "delete", "partial")
         self.assertEqual(self.admin.ask("GET", "/v1/auth/users/admin").json()["roles"], ["admin"])
         for grant, warns in (("read:orders/t1/*", True), ("read:*/t1/", False)):
             done = run_ouro("role", "set", "star", grant, *self.cluster.cli_flags())

@@ -4,6 +4,8 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],
+    # Its plan is computed at the lowest priority, and times out beside tests that keep all cores busy.
+    is_parallel: name != 'contract',
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 

@@ -3,12 +3,15 @@
 // tests/integration/cluster.py records when OURO_RECORD names a file. A route, status, header field or
 // member that the contract does not know is an error, and so is an operation that was never tried with good
 // and with bad input.
-import { readFileSync } from "node:fs";
+import { createReadStream } from "node:fs";
+import { createInterface } from "node:readline";
 
 import Ajv from "ajv/dist/2020.js";
 import formats from "ajv-formats";
 
-const records = readFileSync(process.argv[2], "utf8").trim().split("\n").map((line) => JSON.parse(line));
+// Line by line: the file can be longer than the longest string.
+const records = [];
+for await (const line of createInterface({ input: createReadStream(process.argv[2]) })) records.push(JSON.parse(line));
 const bytesOf = (text) => Buffer.from(text ?? "", "base64");
 const served = records.findLast((record) => record.target === "/openapi.json" && record.status === 200);
 if (!served) throw new Error("nobody asked for /openapi.json, so there is no contract to compare with");

@@ -22,7 +22,7 @@ using FileExists = std::function<bool(const std::string& path)>;
 /// then the flags; the later wins. What names neither nodes nor members to join is a cluster of one
 /// node (unless its directory belongs to a cluster already, which the node finds out). Errors:
 /// denied for an address that others can reach, unless it is secured or `insecure`;
-/// invalid_argument for one that nobody can dial.
+/// invalid_argument for one that cannot be connected to.
 Result<Config> settle_config(
     const ServeCommand& command, const std::optional<std::string>& file,
     const Environment& environment = [](const std::string&) { return std::string(); },

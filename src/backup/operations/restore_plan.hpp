@@ -32,7 +32,7 @@ struct Preparation {
 
   bool operator==(const Preparation&) const = default;
 };
-/// A strong bucket is always created anew, which gives it a new era.
+/// A strong bucket is always recreated, which gives it a new era.
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target);
 

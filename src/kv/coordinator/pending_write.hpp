@@ -79,7 +79,7 @@ struct PendingWrite {
   std::shared_ptr<StandIns> stand_ins;  ///< Null until a replica fails or is late.
 
   // Complete.
-  Waiter* waiter = nullptr;  ///< Null once the write is done or nobody waits.
+  Waiter* waiter = nullptr;  ///< Null once the write is done or its request has ended.
   std::size_t slot = 0;      ///< In the waiter's writes.
   Journey journey;
   std::optional<Outcome<Written>> outcome;

@@ -41,7 +41,7 @@ class HomeCommitter {
   /// Adds the rows that change a held key to `object`.
   void put_key(engine::Batch& batch, ArcId arc, const HomeState::Keys::iterator& key,
                const Object& object) const;
-  /// Every stretch in which a bucket gets a key is noted anew (kv/storage/bucket_places.hpp): rows
+  /// Every stretch in which a bucket gets a key is noted again (kv/storage/bucket_places.hpp): rows
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }
 

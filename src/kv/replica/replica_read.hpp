@@ -17,7 +17,7 @@ std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
 
 /// The key as this node durably holds it, without the values that have expired both at the reader's
 /// time `as_of` (0: it did not say) and at this node's TimeSpan::steady. They are gone here before
-/// this answers (KeyWriter::expire()). Nobody waits for it after `deadline`.
+/// this answers (KeyWriter::expire()). The read is abandoned after `deadline`.
 Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
                                        WallTime as_of, Instant deadline);
 

@@ -4,8 +4,8 @@
 // had, objects are found by token, and only what is kept once for each arc must be there for both
 // halves. Clock, stream record and the mark of a removal go to both at one moment: from then on the
 // halves mint and see dots apart. The dot log and the marks of keys with a rest follow in batches;
-// until they are there nobody is told differences from the log (docs/internals/topology.md, "Twice
-// as many arcs"). Pure but for reads of the engine.
+// until they are there the log is not used to report differences (docs/internals/topology.md,
+// "Twice as many arcs"). Pure but for reads of the engine.
 #pragma once
 
 #include "base/lane.hpp"

@@ -50,7 +50,7 @@ class LocalReader {
   /// All that is stored has names of a ring of at least 2^bits arcs. Before the first read.
   void stored_from(unsigned bits) { oldest_bits_ = bits; }
 
-  /// Reads do not consult it, because the rebuild itself must read. Whoever counts them does.
+  /// Reads do not consult it, because the rebuild itself must read. Quorum counting does.
   RebuildGate& rebuilding() { return rebuilding_; }
 
  private:

@@ -9,7 +9,7 @@
 namespace ouro::strong {
 
 /// It tries the leader that this node's own replica follows, else the one that answered last, then
-/// whoever a replica names, then the other replicas in turn.
+/// the leader that a replica names, then the other replicas in turn.
 class ShardRouter final : public Router {
  public:
   /// `endpoint` outlives it.

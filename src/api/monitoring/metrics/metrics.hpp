@@ -20,8 +20,8 @@ struct Traffic {
   std::vector<const HttpCounts*> answers{};  ///< Of each data loop.
 };
 
-/// May be used from any loop. Reads counters and what is published: waits for nobody and holds up
-/// nobody. docs/operating/metrics.md has the list of names, which a test compares.
+/// May be used from any loop. Reads counters and published values, and never blocks.
+/// docs/operating/metrics.md has the list of names, which a test compares.
 class Metrics {
  public:
   Metrics(const Instruments& instruments, const Recorder& recorder, const ClockWatch& clocks,

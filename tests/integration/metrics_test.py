@@ -32,7 +32,9 @@ class Reference(ClusterTest):
         def metrics():
             return self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
 
-        cluster.wait_until(lambda: "ouro_clock_skew_seconds" in metrics(), 30, "the others' clocks are known")
+        # These two have no samples until background work has produced them.
+        for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes"):
+            cluster.wait_until(lambda: sample in metrics(), WAIT_SECONDS, f"{sample.strip()} has a sample")
         text = metrics()
         document = (ROOT / "docs" / "operating" / "metrics.md").read_text()
         names = {line.split("`")[1] for line in metrics_table().table(text).splitlines()[2:]}

@@ -1489,7 +1489,7 @@ components:
       additionalProperties: true
       properties:
         cluster: { $ref: "#/components/schemas/Hex16" }
-        founding: { type: [string, "null"], description: "The founding id, which tells apart clusters that were founded from the same configuration. Null at feature level 1." }
+        founding: { type: [string, "null"], description: "The founding id, which tells apart clusters that were bootstrapped from the same configuration. Null at feature level 1." }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
         self: { type: string }

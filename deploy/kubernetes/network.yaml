@@ -9,7 +9,7 @@ spec:
   ports:
     - {name: https, port: 7070, targetPort: https}
 ---
-# Gives each pod a stable name. Founders must find each other before any of them is ready.
+# Gives each pod a stable name. Initial members must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:

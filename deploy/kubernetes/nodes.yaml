@@ -6,7 +6,7 @@ spec:
   serviceName: ouro-peer
   # At the first start, this must equal --bootstrap-expect.
   replicas: 3
-  # No founder is ready until all of them run.
+  # No initial member is ready until all of them run.
   podManagementPolicy: Parallel
   # Lets a restarted node catch up before an update restarts the next.
   minReadySeconds: 30
@@ -75,7 +75,7 @@ spec:
           ports:
             - {name: https, containerPort: 7070}
             - {name: peer, containerPort: 7170}
-          # The client port is closed while a node recovers or waits for other founders.
+          # The client port is closed while a node recovers or waits for other initial members.
           startupProbe:
             httpGet: {path: /startupz, port: https, scheme: HTTPS}
             periodSeconds: 5

@@ -55,7 +55,7 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
   if (!signs.foreign_peer.empty())
     faults.push_back(
         {.code = "foreign_founding",
-         .text = "has contacted a node of a separately founded cluster: " + signs.foreign_peer,
+         .text = "has contacted a node of a separately bootstrapped cluster: " + signs.foreign_peer,
          .fix = "ouro node logs"});
   if (signs.catching_up)
     faults.push_back({.code = "catching_up",

@@ -53,7 +53,7 @@ class Founding(unittest.TestCase):
         first, second, third = self.nodes
         self.launch(third, *flags)
         self.launch(first, *flags)
-        self.expect_log(first, "2 of 3 founders respond")
+        self.expect_log(first, "2 of 3 initial members respond")
         self.assertEqual(third.stop(), 0)
         self.launch(second, *flags)
         self.launch(third, *flags)
@@ -81,7 +81,7 @@ class Founding(unittest.TestCase):
         self.use_file("require_all_founders = true\n")
         for node in self.nodes[:2]:
             self.launch(node)
-        self.expect_log(self.nodes[0], "2 of 3 founders respond, and 3 are required")
+        self.expect_log(self.nodes[0], "2 of 3 initial members respond, and 3 are required")
 
     def test_nodes_of_two_foundings_report_each_other(self):
         self.use_file()
@@ -97,7 +97,7 @@ class Founding(unittest.TestCase):
         self.assertNotIn(old, {self.founding_of(node) for node in wiped})
         self.launch(survivor)
         for node in self.nodes:
-            self.expect_log(node, "belongs to a separately founded cluster")
+            self.expect_log(node, "belongs to a separately bootstrapped cluster")
 
 
 if __name__ == "__main__":

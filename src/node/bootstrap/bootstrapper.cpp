@@ -215,20 +215,20 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_proposing(FoundingStep step) {
   if (!chosen && (alone || chosen.error().code != ErrorCode::invalid_argument))
     co_return chosen.error();
   if (!chosen || !*chosen) {
-    log_waiting(chosen ? "the founders have not agreed yet" : chosen.error().message);
+    log_waiting(chosen ? "the initial members have not agreed yet" : chosen.error().message);
     co_return Outcome();
   }
   const std::optional<NodeId> node = record_.accepted_as();
   if (!node || !record_.accepted) {
     log_waiting(
-        "the cluster was bootstrapped without this directory: start the other founders, or empty "
-        "the data directories of all founders to bootstrap a new cluster");
+        "the cluster was bootstrapped without this directory: start the other initial members, or "
+        "empty the data directories of all initial members to bootstrap a new cluster");
     co_return Outcome();
   }
   const cluster::Founding& founding = *record_.accepted;
-  spdlog::info("msg=\"cluster founded\" cluster={:016x} founding={:016x} feature_level={} nodes={}",
-               founding.cluster, founding.founding_id, founding.feature_level,
-               founding.founders.size());
+  spdlog::info(
+      "msg=\"cluster bootstrapped\" cluster={:016x} founding={:016x} feature_level={} nodes={}",
+      founding.cluster, founding.founding_id, founding.feature_level, founding.founders.size());
   PeerReport founded;
   founded.peer.cluster = founding.cluster;
   founded.peer.founding = founding.founding_id;
@@ -259,7 +259,7 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_late_entry(std::vector<PeerReport>
   if (error.code == ErrorCode::denied)
     co_return Error{error.code, error.message + " (ouro cluster replace)"};
   if (is_refusal(error.code)) co_return error;
-  log_waiting("the cluster exists and has not admitted this founder yet: " + error.message);
+  log_waiting("the cluster exists and has not admitted this initial member yet: " + error.message);
   co_return Outcome();
 }
 
@@ -330,7 +330,7 @@ void Bootstrapper::log_waiting(const std::string& reason) {
   if (reason == logged_reason_ && now < logged_at_ + waiting_log_interval) return;
   logged_reason_ = reason;
   logged_at_ = now;
-  spdlog::warn("msg=\"waiting to found or join a cluster\" why=\"{}\"", reason);
+  spdlog::warn("msg=\"waiting to bootstrap or join a cluster\" why=\"{}\"", reason);
 }
 
 }  // namespace ouro::node

@@ -112,12 +112,12 @@ Result<std::optional<FoundingRecord>> read_founding_record(engine::Db& meta) {
   std::uint8_t format = 0;
   reader.number(format);
   if (reader.ok() && format != founding_record_format)
-    return Error{ErrorCode::unsupported, "the data directory's founding record has format " +
+    return Error{ErrorCode::unsupported, "the data directory's bootstrap record has format " +
                                              std::to_string(format) + ": start a newer ouro"};
   FoundingRecord record;
   founding_record_fields(reader, record);
   if (!reader.finished() || record.instance == 0)
-    return Error{ErrorCode::corruption, "the data directory's founding record is corrupt"};
+    return Error{ErrorCode::corruption, "the data directory's bootstrap record is corrupt"};
   return std::optional(std::move(record));
 }
 
@@ -154,7 +154,7 @@ Result<BallotRequest> decode_ballot(const Message& message) {
   ballot_request_fields(reader, request);
   if (!has_kind(message, BootstrapMessage::ballot) || !reader.finished() ||
       !can_be_founded(request.value))
-    return Error{ErrorCode::corruption, "malformed founding ballot"};
+    return Error{ErrorCode::corruption, "malformed bootstrap ballot"};
   return request;
 }
 
@@ -164,7 +164,7 @@ Result<Vote> decode_vote(const Message& message) {
   vote_fields(reader, vote);
   if (!has_kind(message, BootstrapMessage::vote) || !reader.finished() ||
       !can_be_founded(vote.accepted))
-    return Error{ErrorCode::corruption, "malformed founding vote"};
+    return Error{ErrorCode::corruption, "malformed bootstrap vote"};
   return vote;
 }
 

@@ -30,7 +30,7 @@ std::string entry_objection(const PeerReport& report, const FoundingRecord& own)
   if (record.fate == MemberFate::removed)
     return fmt::format(
         "the data directory is empty, and node {} was removed from the cluster at {}: start this "
-        "node with --join and without the list of founders",
+        "node with --join and without the list of initial members",
         to_integer(record.node), address_text(report.place));
   // A roster does not say whose directory it was, so after an own request the log decides.
   const bool own_request = own.admission_requested && (record.same_directory || report.from_roster);
@@ -65,7 +65,7 @@ FoundingStep step_towards_cluster(const NodeConfig& config, const FoundingRecord
     if (other.peer.cluster != newest.peer.cluster || other.peer.founding != newest.peer.founding)
       return step_with_reason(
           FoundingAction::wait,
-          fmt::format("{} and {} belong to separately founded clusters: stop one of them",
+          fmt::format("{} and {} belong to separately bootstrapped clusters: stop one of them",
                       address_text(newest.place), address_text(other.place)));
   if (newest.epoch == 0)
     return step_with_reason(FoundingAction::wait,
@@ -77,8 +77,9 @@ FoundingStep step_towards_cluster(const NodeConfig& config, const FoundingRecord
     return step_with_reason(FoundingAction::request_entry, {});
   // Such a cluster has no founding id to tell it from an earlier one that a silent founder has.
   if (all_respond) return step_with_reason(FoundingAction::follow_file, {});
-  return step_with_reason(FoundingAction::wait,
-                          "a founder runs an older release, so all founders must respond");
+  return step_with_reason(
+      FoundingAction::wait,
+      "an initial member runs an older release, so all initial members must respond");
 }
 
 FoundingStep step_towards_founding(const NodeConfig& config, const NodeDescription& self,
@@ -89,12 +90,13 @@ FoundingStep step_towards_founding(const NodeConfig& config, const NodeDescripti
   std::set<std::uint64_t> runs;  // a process may respond at several addresses
   for (const PeerReport& report : reports) {
     if (report.peer.is_member() || report.peer.settings_hash != self.settings_hash) {
-      mismatch = "; the node at " + address_text(report.place) +
-                 " is configured differently: all founders need the same --bootstrap-expect, or "
-                 "the same [cluster] and [[node]] tables";
+      mismatch =
+          "; the node at " + address_text(report.place) +
+          " is configured differently: all initial members need the same --bootstrap-expect, or "
+          "the same [cluster] and [[node]] tables";
     } else if (report.peer.phase == NodePhase::joining) {
       return step_with_reason(FoundingAction::wait,
-                              "the founder at " + address_text(report.place) +
+                              "the initial member at " + address_text(report.place) +
                                   " has seen that the cluster exists: start one of its members");
     } else if (runs.insert(report.peer.registration.run).second) {
       requires_all = requires_all || report.peer.requires_all;
@@ -108,8 +110,8 @@ FoundingStep step_towards_founding(const NodeConfig& config, const NodeDescripti
     step.reason = fmt::format("{} empty nodes respond, but exactly {} are expected: stop {}",
                               present, expected, present - expected);
   else if (present < step.quorum)
-    step.reason = fmt::format("{} of {} founders respond, and {} are required{}", present, expected,
-                              step.quorum, mismatch);
+    step.reason = fmt::format("{} of {} initial members respond, and {} are required{}", present,
+                              expected, step.quorum, mismatch);
   else
     step.action = FoundingAction::propose;
   return step;
@@ -151,7 +153,8 @@ Status add_discovered_founders(cluster::Founding& founding, std::vector<NodeDesc
   };
   if (std::ranges::any_of(present, on_loopback) && !std::ranges::all_of(present, on_loopback))
     return cluster::invalid(
-        "a founder advertises a loopback address that the others cannot reach: set --advertise");
+        "an initial member advertises a loopback address that the others cannot reach: set "
+        "--advertise");
   for (const NodeDescription& node : present) {
     cluster::Founder& founder = founding.founders.emplace_back();
     founder.id = NodeId(static_cast<std::uint32_t>(founding.founders.size()));
@@ -208,7 +211,7 @@ FoundingStep next_founding_step(const NodeConfig& config, const NodeDescription&
     if (!record.cluster_seen) return step_towards_founding(config, self, reports);
     return step_with_reason(FoundingAction::wait,
                             "the cluster exists, but no member responds: start one, or empty the "
-                            "data directories of all founders to bootstrap a new cluster");
+                            "data directories of all initial members to bootstrap a new cluster");
   }
   std::ranges::stable_sort(members, std::ranges::greater(), &PeerReport::epoch);
   const bool all_respond = responding_founders(self, reports) >= founder_count(config);

@@ -69,9 +69,10 @@ Task<Result<bool>> FoundingVoter::propose(NodeDescription self, FoundingStep ste
     request.value = std::move(*fresh);
   }
   if (!acceptors.empty() && encode_ballot(request).meta.size() > stranger_meta_max)
-    co_return Error{ErrorCode::invalid_argument,
-                    "the list of founders is too long: bootstrap the cluster with fewer nodes and "
-                    "let the others join"};
+    co_return Error{
+        ErrorCode::invalid_argument,
+        "the list of initial members is too long: bootstrap the cluster with fewer nodes and "
+        "let the others join"};
   const Result<Vote> own = vote(request);
   if (!own) co_return own.error();
   if (!own->granted) co_return false;

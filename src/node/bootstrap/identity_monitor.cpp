@@ -200,7 +200,8 @@ void IdentityMonitor::note_foreign(const PeerReport& report) {
   if (!seed && !member) return;
   const std::string address = address_text(report.place);
   const std::string text = fmt::format(
-      "the node at {} belongs to a separately founded cluster (cluster {:016x}, founding {:016x}; "
+      "the node at {} belongs to a separately bootstrapped cluster (cluster {:016x}, "
+      "founding {:016x}; "
       "this node: cluster {:016x}, founding {:016x})",
       address, report.peer.cluster, report.peer.founding, parts_.identity.cluster,
       parts_.identity.founding);

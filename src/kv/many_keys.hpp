@@ -10,25 +10,22 @@
 #include "kv/replica/part.hpp"
 #include "kv/scan/list_path.hpp"
 #include "kv/scan/page_source.hpp"
-#include "runtime/peers.hpp"
 
 namespace ouro::kv {
 
-/// Batches, lists and watches for clients, and their part for other nodes: it answers the messages
-/// that are its own and hands all others on. Borrows what it is given.
-class ManyKeys final : public PeerHandler {
+/// Batches, lists and watches for clients, and their part for other nodes. Borrows what it is
+/// given.
+class ManyKeys {
  public:
   struct Parts {
     Collaborators with;
     Coordinator& coordinator;  ///< Of single keys.
-    PeerHandler& others;
     engine::Db& db;
     Lane& lane;             ///< For lists and watches alone.
     std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
   };
   explicit ManyKeys(Parts parts)
-      : others_(parts.others),
-        source_({parts.db,
+      : source_({parts.db,
                  parts.lane,
                  parts.with.metadata,
                  parts.with.loop.clock(),
@@ -46,15 +43,14 @@ class ManyKeys final : public PeerHandler {
   Batcher& batcher() { return batches_; }
   Lister& lister() { return lists_; }
   Watcher& watcher() { return watches_; }
-  BackupSource& backup_source() { return backups_; }
-
-  Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  BackupPath& backup_source() { return backups_; }
+  PageSource& page_source() { return source_; }
+  FeedSource& feed_source() { return changes_; }
 
   /// Nobody waits for changes any more. Before the nursery is closed.
   void close() { changes_.close(); }
 
  private:
-  PeerHandler& others_;
   PageSource source_;
   BatchPath batches_;
   ListPath lists_;

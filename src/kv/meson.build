@@ -104,7 +104,7 @@ kv_sources = files(
   'scan/list_cursor.cpp',
   'scan/list_items.cpp',
   'scan/list_path.cpp',
-  'many_keys.cpp',
+  'coordinator/replica_fetcher.cpp',
   'scan/merge_names.cpp',
   'scan/merge_pages.cpp',
   'scan/name_reader.cpp',
@@ -156,7 +156,6 @@ kv_sources = files(
   'backup/range_walk.cpp',
   'scan/resume_position.cpp',
   'coordinator/pending_write.cpp',
-  'coordinator/replica_fetcher.cpp',
 )
 
 kv = declare_dependency(

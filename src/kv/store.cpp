@@ -6,9 +6,7 @@
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/repair/answers.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/transfer/hand_over.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -201,20 +199,16 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
   co_return outcomes;
 }
 
-Task<Message> Store::answer(NodeId from, Message request, Instant deadline) {
+bool Store::is_request(std::uint16_t kind) {
+  const auto single = static_cast<MessageKind>(kind);
+  const auto bundled = static_cast<BundleKind>(kind);
+  return single == MessageKind::write || single == MessageKind::apply ||
+         single == MessageKind::fetch || bundled == BundleKind::together ||
+         bundled == BundleKind::fetches;
+}
+
+Task<Message> Store::answer(Message request, Instant deadline) {
   if (auto reply = reads_.answer_from_memory(request, load_)) co_return std::move(*reply);
-  if (is_transfer_request(request.kind)) {
-    const auto answered = co_await transfers_.answer_transfer(from, std::move(request), deadline);
-    co_return answered.value_or(refusal());
-  }
-  if (request.kind == static_cast<std::uint16_t>(HandOverKind::take)) {
-    Heir heir{transfers_, with_.statistics, with_.metadata.view(), with_.self};
-    co_return co_await answer_hand_over(std::move(heir), from, std::move(request), deadline);
-  }
-  if (is_hint_request(request.kind))
-    co_return co_await with_.hints.answer(std::move(request), deadline);
-  if (is_repair_request(request.kind))
-    co_return co_await answer_repair(with_, std::move(request), deadline);
   const bool reads = request.kind == static_cast<std::uint16_t>(MessageKind::fetch);
   const Instant began = with_.loop.clock().now();
   Task<Message> answering = reads ? answer_fetch(std::move(request), deadline)

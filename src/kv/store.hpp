@@ -7,24 +7,23 @@
 #include "kv/coordinator/write_pipeline.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/flow/turns.hpp"
-#include "kv/repair/repair_collaborators.hpp"
-#include "kv/transfer/transfer_homes.hpp"
+#include "kv/hints/hint_collaborators.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/tracer.hpp"
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 namespace ouro::kv {
 
-class Store final : public Coordinator, public Together, public PeerHandler {
+class Store final : public Coordinator, public Together {
  public:
-  Store(RepairCollaborators with, TransferHomes& transfers, Tracer& tracer)
+  Store(HintCollaborators with, Tracer& tracer)
       : with_(with),
-        transfers_(transfers),
         tracer_(tracer),
         reads_(with, tracer),
         together_(with.loop.clock(), together_max, waiting_max),
@@ -37,7 +36,9 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                    TraceContext trace) override;
 
-  Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  /// Forwarded writes, frames and fetches of peers, singly or in bundles.
+  static bool is_request(std::uint16_t kind);
+  Task<Message> answer(Message request, Instant deadline);
 
   /// What this node's replicas do for clients of any node. Its owner turns it every second.
   ArcLoad& load() { return load_; }
@@ -69,8 +70,7 @@ class Store final : public Coordinator, public Together, public PeerHandler {
   Task<Message> answer_kept(FetchOrder order, Instant deadline);
   Task<Result<ArcId>> admit(Epoch epoch, std::string_view data_key, unsigned n, Instant deadline);
 
-  RepairCollaborators with_;
-  TransferHomes& transfers_;
+  HintCollaborators with_;
   Tracer& tracer_;
   Journey nobodys_;  // of requests about whose time nobody asks
   ReadPath reads_;

@@ -1,31 +1,49 @@
-// Who answers a peer's request on a data loop?
+// Routes the requests of peers on a data loop.
 #pragma once
 
 #include "api/monitoring/documents/node_documents.hpp"
-#include "kv/storage/rebuild_gate.hpp"
+#include "kv/many_keys.hpp"
+#include "kv/repair/repair_collaborators.hpp"
+#include "kv/store.hpp"
+#include "kv/transfer/transfer_homes.hpp"
 #include "runtime/peers.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
 
 namespace ouro::node {
 
-/// Hands requests on by their kind: to the store but for those that others take. Borrows them.
+/// One table from a message kind to its handler. A kind without a handler is refused, and a kind
+/// that two handlers claim fails a check at startup. Borrows its parts.
 class Dispatcher final : public PeerHandler {
  public:
-  Dispatcher(PeerHandler& store, const api::NodeDocuments& documents, PeerHandler& refill,
-             const kv::RebuildGate& rebuilding, PeerHandler& shards)
-      : store_(store),
-        documents_(documents),
-        refill_(refill),
-        rebuilding_(rebuilding),
-        shards_(shards) {}
+  struct Parts {
+    kv::RepairCollaborators with;
+    kv::Store& store;
+    kv::ManyKeys& many;
+    kv::TransferHomes& transfers;
+    PeerHandler& refill;
+    const api::NodeDocuments& documents;
+    PeerHandler& shards;
+  };
+  explicit Dispatcher(Parts parts);
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
 
  private:
-  PeerHandler& store_;
-  const api::NodeDocuments& documents_;
-  PeerHandler& refill_;
-  const kv::RebuildGate& rebuilding_;
-  PeerHandler& shards_;
+  using Handler = std::function<Task<Message>(NodeId, Message, Instant)>;
+  /// Kinds of requests on a data loop are below this.
+  static constexpr std::size_t kind_limit = 256;
+
+  void add(bool (*claims)(std::uint16_t kind), Handler handler);
+  Task<Message> answer_transfer(NodeId from, Message request, Instant deadline);
+
+  Parts parts_;
+  std::vector<Handler> handlers_;                 // the first one refuses
+  std::array<std::uint8_t, kind_limit> index_{};  // into handlers_, by kind
 };
 
 }  // namespace ouro::node

@@ -135,10 +135,10 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                hedges,
                                parts_.time.clock(index)};
   const kv::RepairCollaborators with{{core, *hints}, *repair_homes};
-  store = std::make_unique<kv::Store>(with, *transfer_homes, tracer);
+  store = std::make_unique<kv::Store>(with, tracer);
   const std::uint64_t run = (std::uint64_t{parts_.self.boot} + 1) * parts_.map.loops + index;
   many = std::make_unique<kv::ManyKeys>(
-      kv::ManyKeys::Parts{with, *store, *store, parts_.db, parts_.list_lane, run});
+      kv::ManyKeys::Parts{with, *store, parts_.db, parts_.list_lane, run});
   repair_door = std::make_unique<kv::RepairDoor>(with, node_repair);
   examiner = std::make_unique<kv::Examiner>(with);
   std::vector<const api::NodeDocuments*> all;
@@ -154,9 +154,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     });
   }
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
-  dispatcher =
-      std::make_unique<Dispatcher>(*many, documents, *refill_door, parts_.reader.rebuilding(),
-                                   parts_.strong->peer_handler(index));
+  dispatcher = std::make_unique<Dispatcher>(Dispatcher::Parts{with, *store, *many, *transfer_homes,
+                                                              *refill_door, documents,
+                                                              parts_.strong->peer_handler(index)});
   if (index == 0) build_for_node(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -208,7 +208,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
 
 /// What a node needs once.
 void Shard::build_for_node(const kv::HintCollaborators& with) {
-  const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *store,
+  const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *dispatcher,
                                       parts_.self.node};
   closer = std::make_unique<kv::BootCloser>(leading);
   kv::NameCloser::Limits limits;

@@ -163,7 +163,6 @@ TEST_CASE("a batch that is none, too large or refused is answered as a whole") {
 
 namespace {
 
-/// Carries out all writes but those of the key "alone".
 class LiteralTogether final : public kv::Together {
  public:
   Task<kv::ManyWritten> write_together(std::vector<kv::Write> writes, Instant,
@@ -174,8 +173,7 @@ class LiteralTogether final : public kv::Together {
       asked.push_back(key);
       kv::Written written;
       written.etag = "of " + key;
-      outcomes.emplace_back();
-      if (key != "alone") outcomes.back() = kv::Outcome<kv::Written>(std::move(written));
+      outcomes.emplace_back(std::move(written));
     }
     co_return outcomes;
   }
@@ -186,7 +184,7 @@ class LiteralTogether final : public kv::Together {
 constexpr std::string_view some_together = R"({"ops":[
   {"op":"put","bucket":"b","key":"one","value":"1"},
   {"op":"put","bucket":"b","key":"twice","value":"1"},
-  {"op":"put","bucket":"b","key":"alone","value":"1"},
+  {"op":"put","bucket":"b","key":"alone","value":"1","idempotency_key":"i"},
   {"op":"put","bucket":"b","key":"twice","value":"2"},
   {"op":"put","bucket":"b","key":"terms","value":"1","w":1},
   {"op":"put","bucket":"b","key":"wrong","value":"1","ttl":"x"},
@@ -215,7 +213,7 @@ TEST_CASE("plain writes of different keys go together, all else by itself") {
   bench.coordinator.written = kv::Written();
   bench.coordinator.written->etag = "by itself";
   const Json results = ask_together(bench, together);
-  CHECK(together.asked == std::vector<std::string>{"alone", "gone", "one"});
+  CHECK(together.asked == std::vector<std::string>{"gone", "one"});
   const auto etag = [&](std::size_t at) { return results.at(at).value("etag", ""); };
   CHECK(etag(0) == "of one");
   for (const std::size_t at : {1u, 2u, 3u, 4u}) CHECK(etag(at) == "by itself");

@@ -79,7 +79,7 @@ struct Lists {
     const auto written =
         sim::run(cluster.scheduler(), world.life(), std::move(writing), Duration(30s));
     REQUIRE(written);
-    return std::ranges::all_of(*written, [](const auto& each) { return each && *each; });
+    return std::ranges::all_of(*written, [](const auto& each) { return each.has_value(); });
   }
   kv::Listing list(NodeId at, kv::List request) {
     request.bucket = "b";

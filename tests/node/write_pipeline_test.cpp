@@ -70,9 +70,7 @@ struct Writers {
     auto writing = store.write_together(std::move(writes), world.loop(0).clock().now() + 5s, {});
     const auto written = sim::run(cluster.scheduler(), world.life(), std::move(writing), 10s);
     REQUIRE(written);
-    Outcomes outcomes;
-    for (const auto& each : *written) outcomes.push_back(each.value());
-    return outcomes;
+    return *written;
   }
   /// At n1, all at the same moment.
   Outcomes singles(const Keys& keys, std::optional<unsigned> w = {}) {

@@ -67,7 +67,7 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
     const kv::ManyWritten outcomes =
         co_await with.together->write_together(std::move(writes), batch.deadline, call.asked.trace);
     for (std::size_t i = 0; i < outcomes.size(); ++i)
-      if (!outcomes[i] || !*outcomes[i]) alone.push_back(together[i]);
+      if (!outcomes[i]) alone.push_back(together[i]);
   }
   std::optional<Problem> problem;
   std::vector<Task<void>> operations;

@@ -153,9 +153,8 @@ Task<void> write_together(const Call& batch, Keys& keys) {
   const kv::ManyWritten outcomes = co_await batch.services.together->write_together(
       std::move(writes), deadline, batch.asked.trace);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    if (!outcomes[i]) continue;
     const Place& place = places[i]->second.front();
-    *place.response = response_of(*outcomes[i], asked_of(batch, *place.item));
+    *place.response = response_of(outcomes[i], asked_of(batch, *place.item));
     keys.erase(places[i]);
   }
 }

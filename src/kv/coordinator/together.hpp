@@ -5,7 +5,6 @@
 #include "runtime/task.hpp"
 #include "runtime/trace.hpp"
 
-#include <optional>
 #include <variant>
 #include <vector>
 
@@ -13,19 +12,16 @@ namespace ouro::kv {
 
 using Write = std::variant<Put, Remove>;
 
-/// Of each write that was carried out or refused; nothing for one of which certainly nothing was
-/// done.
-using ManyWritten = std::vector<std::optional<Outcome<Written>>>;
+using ManyWritten = std::vector<Outcome<Written>>;
 
-/// What a Coordinator may be able to do as well; for use on its loop only.
+/// What a Coordinator may be able to do as well; for use on its loop only. It is a separate
+/// interface because programs implement the released Coordinator without linking this layer.
 class Together {
  public:
   virtual ~Together() = default;
 
   /// Writes of different keys by one deadline: one message for each node and one batch for each
   /// disk carry them all, so that a hundred cost little more than a few. Answers in their order.
-  /// Store passes them all through its WritePipeline. An implementation may leave a write out:
-  /// the caller then uses Coordinator::put() or remove().
   virtual Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                            TraceContext trace) = 0;
 };

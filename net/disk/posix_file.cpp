@@ -8,6 +8,7 @@
 #include <array>
 #include <cerrno>
 #include <system_error>
+#include <utility>
 
 namespace ouro::net {
 namespace {
@@ -103,7 +104,8 @@ Result<FileDescriptor> open_file(const std::string& path, int flags) {
 
 PosixWritableFile::~PosixWritableFile() {
   // Without it whoever reads the file finds zeros behind its content, as after a crash.
-  if (tail_.used() && ::ftruncate(file_.get(), static_cast<off_t>(size_)) != 0) return;
+  const bool padded = tail_.used() || zeroed_ > size_;
+  if (padded && ::ftruncate(file_.get(), static_cast<off_t>(size_)) != 0) return;
 }
 
 Status PosixWritableFile::append(std::span<const std::string_view> parts) {
@@ -134,8 +136,26 @@ Status PosixWritableFile::write(std::span<const std::string_view> parts) {
   return {};
 }
 
+// Every byte is then written twice, which pays only for a steady run of small syncs.
+void PosixWritableFile::zero_ahead() {
+  constexpr std::uint64_t small_sync_bytes = std::uint64_t{32} << 10;
+  constexpr unsigned small_syncs_min = 16;
+  constexpr std::uint64_t step_bytes = std::uint64_t{256} << 10;
+  const bool small = size_ - std::exchange(synced_, size_) <= small_sync_bytes;
+  small_syncs_ = small ? std::min(small_syncs_ + 1, small_syncs_min) : 0;
+  if (small_syncs_ < small_syncs_min || zeroed_ >= size_ + small_sync_bytes) return;
+  const std::uint64_t begin = std::max(size_, zeroed_);
+  if (begin >= allocated_) return;
+  zeroed_ = std::min(begin + step_bytes, allocated_);
+  const std::string zeros(zeroed_ - begin, '\0');
+  // After a failure the appends extend the file themselves, and report what is wrong with it.
+  if (::pwrite(file_.get(), zeros.data(), zeros.size(), static_cast<off_t>(begin)) < 0)
+    small_syncs_ = 0;
+}
+
 Status PosixWritableFile::sync() {
   unsynced_appends_ = 0;
+  zero_ahead();
   // Not repeated on failure: the kernel may have dropped the bytes it could not write, and would
   // then report success.
   if (::fdatasync(file_.get()) != 0) return system_error(errno, "sync", path_);

@@ -34,6 +34,10 @@ Result<FileDescriptor> open_file(const std::string& path, int flags);
 
 /// Where room was set aside and appends follow each other without a sync, they go through a mapping
 /// of the file's end: a system call for each would take longer than all that leads to it.
+///
+/// Where small appends are synced, that room is filled with zeros ahead of them. A sync that
+/// changes neither the length of the file nor its extents writes no metadata, which nearly halves
+/// its time.
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(std::string path, FileDescriptor file)
@@ -48,11 +52,15 @@ class PosixWritableFile final : public WritableFile {
 
  private:
   Status write(std::span<const std::string_view> parts);
+  void zero_ahead();
 
   const std::string path_;
   const FileDescriptor file_;
   std::uint64_t size_ = 0;
   std::uint64_t allocated_ = 0;  // up to here the file has its blocks
+  std::uint64_t synced_ = 0;     // the size at the last sync
+  std::uint64_t zeroed_ = 0;     // up to here zero_ahead() may have extended the file
+  unsigned small_syncs_ = 0;     // in a row
   unsigned unsynced_appends_ = 0;
   MappedTail tail_;
 };

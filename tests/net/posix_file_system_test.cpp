@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <set>
 #include <thread>
 
 namespace ouro::net::posix_file_system_test {
@@ -202,6 +203,26 @@ TEST_CASE("what is appended without a sync is the system's at once, and whole on
   CHECK((killed.substr(0, written.size()) == written));
   CHECK(killed.find_first_not_of('\0', written.size()) == std::string::npos);
 
+  file->reset();
+  CHECK((*files.read_file(directory / "log") == written));
+}
+
+TEST_CASE("a run of small syncs seldom changes the length of a log") {
+  const TemporaryDirectory directory;
+  PosixFileSystem files;
+  auto file = files.create(directory / "log");
+  REQUIRE(file);
+  (*file)->reserve(1 << 20);
+  std::string written;
+  std::set<std::uint64_t> lengths;
+  for (int number = 0; number < 300; ++number) {
+    const std::string bytes(1000, static_cast<char>('a' + number % 26));
+    REQUIRE((*file)->append(bytes));
+    REQUIRE((*file)->sync());
+    written += bytes;
+    lengths.insert(*files.file_size(directory / "log"));
+  }
+  CHECK(lengths.size() < 30);
   file->reset();
   CHECK((*files.read_file(directory / "log") == written));
 }

@@ -70,7 +70,7 @@ zstd = dependency('libzstd', default_options: wrapped)
 libssl = dependency('libssl', version: '>=3.0')
 expat = dependency('expat', version: '>=2.4')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
-allocator = get_option('b_sanitize') == 'none' ? dependency('libtcmalloc_minimal', required: false) : []
+allocator = dependency(get_option('b_sanitize') == 'none' ? 'libtcmalloc_minimal' : '', required: false)
 
 subdir('ring')
 subdir('runtime')
@@ -79,7 +79,8 @@ subdir('sim')
 subdir('web')
 subdir('src')
 
-ouro = executable('ouro', 'src/cli/main.cpp', dependencies: [allocator, cli, fmt], install: true)
+ouro = executable('ouro', 'src/cli/main.cpp', 'src/cli/heap.cpp', dependencies: [allocator, cli, fmt],
+  cpp_args: allocator.found() ? '-DOURO_TCMALLOC' : [], install: true)
 # Manual pages and completion are made of the tree of commands; a test holds this list against it.
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default

@@ -7,6 +7,7 @@
 #include "cli/commands/ring_commands.hpp"
 #include "cli/demo/demo.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/heap.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/serve.hpp"
@@ -25,7 +26,11 @@ int run(const Usage& usage) {
   return usage.exit_code;
 }
 
-int run(const ServeCommand& command) { return run_serve(command); }
+int run(const ServeCommand& command) {
+  use_huge_pages_for_heap();
+  return run_serve(command);
+}
+
 int run(const DemoCommand& command) { return run_demo(command); }
 int run(const DemoControlCommand& command) { return run_demo_control(command); }
 int run(const KeyCommand& command) { return run_key_command(command); }

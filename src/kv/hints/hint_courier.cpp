@@ -340,9 +340,10 @@ Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token 
     if (clock.now() >= deadline || closing_ || stop.stop_requested()) {
       const std::string& why = rounds_[target].last_error;
       const std::uint64_t hints = tally == parts_.shelf.tallies().end() ? 0 : tally->second.hints;
-      co_return Error{ErrorCode::timeout,
-                      std::to_string(hints) + " hints are still pending for it: " +
-                          (why.empty() ? "it is down, or hint delivery is paused" : why)};
+      co_return Error{
+          ErrorCode::timeout,
+          std::to_string(hints) + (hints == 1 ? " hint is" : " hints are") +
+              " pending: " + (why.empty() ? "it is down, or hint delivery is paused" : why)};
     }
     co_await sleep_until(clock, clock.now() + check_again);
   }

@@ -61,9 +61,11 @@ std::string what_is_missing(const Status& hints, const Lacking& lacking) {
   const auto add = [&text](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
   if (lacking.away) add("it cannot be reached");
   if (lacking.writes > 0)
-    add("it lacks " + std::to_string(lacking.writes) + " writes that this node has");
+    add("it lacks " + std::to_string(lacking.writes) +
+        (lacking.writes == 1 ? " write" : " writes"));
   else if (lacking.unknown > 0)
-    add("its state is not known yet for " + std::to_string(lacking.unknown) + " arcs");
+    add("its state is not known yet for " + std::to_string(lacking.unknown) +
+        (lacking.unknown == 1 ? " arc" : " arcs"));
   return text;
 }
 
@@ -144,7 +146,9 @@ Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
     if (first) first = std::move(answer->status);
   }
   if (asked > 0 && first)
-    first = Error{ErrorCode::timeout, std::to_string(asked) + " members did not respond in time"};
+    first =
+        Error{ErrorCode::timeout, std::to_string(asked) + (asked == 1 ? " member" : " members") +
+                                      " did not respond in time"};
   if (first) co_return first;
   if (undone.empty()) co_return first;
   const bool sync = order.verb == HintControl::Verb::sync;

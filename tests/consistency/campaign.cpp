@@ -77,6 +77,14 @@ Task<void> Campaign::run_client(std::string name, unsigned client, Duration end)
   }
 }
 
+Task<void> Campaign::recover() {
+  RestRequest request =
+      client_->request("POST", "shards", "/recover", R"({"accept_data_loss":true})");
+  const RestResponse response = co_await client_->send_until_answered(std::move(request));
+  // 422: every shard has its majority.
+  if (client_->has_status(response, {200, 422}) && response.status == 200) client_->note_recovery();
+}
+
 Task<void> Campaign::verify() {
   for (const auto& [name, workload] : workloads_) co_await workload->verify();
 }

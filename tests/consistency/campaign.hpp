@@ -40,6 +40,10 @@ class Campaign {
   Task<void> prepare();
   /// Starts steps for `time`, and ends when the last has ended.
   Task<void> run(Duration time);
+  /// Between run() and verify(), if a node was declared lost: forces the recovery of the shards
+  /// whose majority needed it. A survivor of two voters has every commit, so only cursors and
+  /// leases may end.
+  Task<void> recover();
   Task<void> verify();
 
   const std::vector<std::string>& violations() const;

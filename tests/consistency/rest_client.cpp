@@ -55,8 +55,13 @@ Task<RestResponse> RestClient::send_idempotent(RestRequest request) {
   co_return response;
 }
 
+// After a violation the run has failed, and long waits would only delay its report.
+Duration RestClient::recovery_deadline() const {
+  return transport_.elapsed() + (violations_.empty() ? recovery_time : Duration(1s));
+}
+
 Task<RestResponse> RestClient::send_until_answered(RestRequest request) {
-  const Duration end = transport_.elapsed() + recovery_time;
+  const Duration end = recovery_deadline();
   RestResponse response = co_await send(request);
   while (response.outcome != Outcome::applied && transport_.elapsed() < end) {
     co_await transport_.delay(200ms);
@@ -83,7 +88,7 @@ Task<std::optional<Values>> RestClient::snapshot(std::string prefix) {
 }
 
 Task<Values> RestClient::final_snapshot(std::string prefix) {
-  const Duration end = transport_.elapsed() + recovery_time;
+  const Duration end = recovery_deadline();
   while (transport_.elapsed() < end) {
     std::optional<Values> values = co_await snapshot(prefix);
     if (values) co_return *std::move(values);

@@ -49,12 +49,19 @@ class RestClient {
   void report(std::string violation);
   const std::vector<std::string>& violations() const { return violations_; }
 
+  void note_recovery() { recovered_ = true; }
+  /// Whether a forced recovery has invalidated the cursors.
+  bool recovered() const { return recovered_; }
+
  private:
+  Duration recovery_deadline() const;
+
   Transport& transport_;
   std::string bucket_;
   SeededRandom random_;
   std::uint64_t unique_ = 0;
   std::uint64_t position_ = 0;
+  bool recovered_ = false;
   std::vector<std::string> violations_;
 };
 

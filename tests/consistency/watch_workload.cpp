@@ -26,6 +26,11 @@ class WatchWorkload final : public Workload {
   }
 
   Task<void> verify() override {
+    if (client_.recovered()) {
+      const RestResponse stale = co_await client_.send_until_answered(poll_request(first_cursor_));
+      client_.has_status(stale, {410});
+      co_return;
+    }
     const Values stored = co_await client_.final_snapshot("watched/");
     std::set<std::string> keys;
     for (const auto& [key, value] : stored) keys.insert(key);

@@ -2,6 +2,7 @@
 // power, networks partition, clocks jump and the topology changes.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_STRONG_COUNT=M runs M seeds of each case from there.
+#include "runtime/coroutine.hpp"
 #include "sim/clock_faults.hpp"
 #include "tests/consistency/campaign.hpp"
 #include "tests/node/operator.hpp"
@@ -40,6 +41,20 @@ bool is_settled(SimCluster& cluster, const Operator& person) {
   return !person.running() && !serving.empty() && std::ranges::none_of(serving, is_changing);
 }
 
+/// What `GET /v1/shards/{bucket}` says, for the report of a failed run.
+std::string shard_status(SimTransport& transport, const std::string& bucket) {
+  std::string status;
+  const auto ask = [&]() -> Task<void> {
+    for (std::uint64_t node = 0; node < 8 && status.empty(); ++node) {
+      consistency::RestRequest request("GET", "/v1/shards/" + bucket);
+      const consistency::RestResponse response = co_await transport.send(node, std::move(request));
+      status = response.body;
+    }
+  };
+  transport.complete(ask());
+  return status;
+}
+
 Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   constexpr Duration fault_time = 20s;
   const bool changing = topology == Topology::changing;
@@ -70,10 +85,12 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   nemesis.heal();
   clock_faults.heal();
   const bool settled = cluster.wait(200s, [&] { return is_settled(cluster, person); });
+  if (person.deeds().lost > 0) transport.complete(campaign.recover());
   transport.complete(campaign.verify());
 
   Findings findings{campaign.violations(), nemesis.log(), campaign.steps()};
   if (!settled) findings.violations.emplace_back("a topology change did not end");
+  if (!findings.violations.empty()) findings.faults.push_back(shard_status(transport, work.bucket));
   findings.faults.push_back(std::to_string(options.nodes) + " founders, " +
                             std::to_string(options.loops) + " loops, " +
                             std::to_string(work.shards) + " shards");

@@ -10,6 +10,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <stdexcept>
 #include <string>
@@ -46,7 +47,8 @@ SimCluster::SimCluster(std::uint64_t seed, SimClusterOptions options)
       scheduler_(seed),
       network_(scheduler_, seed + 1),
       clock_(scheduler_, sim::outside) {
-  spdlog::set_level(spdlog::level::off);  // nodes in trouble say so, and here they all are
+  // Nodes in trouble say so, and here they all are.
+  spdlog::set_level(std::getenv("OURO_SIM_LOG") ? spdlog::level::info : spdlog::level::off);
   options_.random_encryption = options.random_encryption && seed_encrypts(seed);
   settings_.cluster = 7;
   settings_.hash_seed = seed;

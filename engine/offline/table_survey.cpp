@@ -127,8 +127,10 @@ void SalvageIterator::skip_damage() {
     source_.skip_block();
   }
   if (what.empty()) return;
-  std::string keys = last_key_.empty() ? "from the first one" : "after " + quoted(last_key_);
-  keys += source_.valid() ? " and before " + quoted(source_.entry().key) : " to the last one";
+  std::string keys =
+      last_key_.empty() ? "from the start of the file" : "after " + quoted(last_key_);
+  keys +=
+      source_.valid() ? " and before " + quoted(source_.entry().key) : " to the end of the file";
   lost_.push_back(what + "; keys " + keys + " were in the unreadable part");
 }
 

@@ -46,11 +46,13 @@ void HttpConnection::check_certificate(const std::shared_ptr<const TlsContext>& 
 bool HttpConnection::refuse_over_limit() {
   const ConnectionLimit limit = *std::exchange(over_limit_, std::nullopt);
   shared_->note_rejected(limit);
-  return refuse({.status = 503,
-                 .code = "overloaded",
-                 .detail = limit == ConnectionLimit::connections
-                               ? "there are too many connections"
-                               : "there are too many connections for the limit on open files"});
+  return refuse(
+      {.status = 503,
+       .code = "overloaded",
+       .detail = limit == ConnectionLimit::connections
+                     ? "there are too many connections: reuse connections, or use another node"
+                     : "there are too many connections for the limit on open files: reuse "
+                       "connections, or raise the node's limit"});
 }
 
 bool HttpConnection::begin_body(const HttpHandler::Admission& admission) {

@@ -61,7 +61,9 @@ std::string restrict_top(const std::string& directory, const struct stat& status
                        ::geteuid());
   if ((status.st_mode & group_and_other_bits) == 0) return {};
   if ((status.st_mode & S_ISVTX) != 0) return "it is a shared directory with the sticky bit";
-  if (!unrelated.empty()) return "it also holds " + unrelated;
+  if (!unrelated.empty())
+    return "it also holds " + unrelated +
+           ", which is not Ouro's (give the node a directory of its own)";
   if (::chmod(directory.c_str(), status.st_mode & S_IRWXU) == 0) return {};
   return "chmod failed: " + std::system_category().message(errno);
 }

@@ -163,7 +163,7 @@ void add_bucket(Json& object, const cluster::State& state, std::string_view name
 
 /// Those that are shown and cannot be set: what GET shows may be sent back.
 void skip_told(JsonReader& reader) {
-  for (const char* const told : {"name", "configured", "change", "warnings"}) reader.has(told);
+  for (const char* const told : {"name", "configured", "change", "warnings"}) reader.ignore(told);
 }
 
 }  // namespace

@@ -88,7 +88,8 @@ std::string JsonReader::members() const {
 std::optional<Problem> JsonReader::problem() {
   if (object_.is_object())
     for (const auto& [name, value] : object_.items())
-      if (!known_.contains(name)) fail("unknown field \"" + name.substr(0, 80) + "\"" + members());
+      if (!known_.contains(name) && !ignored_.contains(name))
+        fail("unknown field \"" + name.substr(0, 80) + "\"" + members());
   return problem_;
 }
 

@@ -25,6 +25,8 @@ class JsonReader {
 
   /// Is there a member of that name? It is known then.
   bool has(const char* name);
+  /// Accepts the member without reading it, and does not offer it as valid in errors.
+  void ignore(const char* name) { ignored_.insert(name); }
   /// Is it that string?
   bool is_text(const char* name, std::string_view text);
 
@@ -48,6 +50,7 @@ class JsonReader {
 
   nlohmann::json object_;
   std::set<std::string, std::less<>> known_;
+  std::set<std::string, std::less<>> ignored_;
   std::optional<Problem> problem_;
 };
 

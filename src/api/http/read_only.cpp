@@ -26,9 +26,9 @@ HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
   const unsigned status = admission.refusal.status;
   if (!closed_ || only_asks(head) || status == 401 || status == http_undecided) return admission;
   admission = Admission();
-  admission.refusal = inner_.refuse(
-      403, "read_only",
-      "this node is read_only (see ouro node config): send changes to another member");
+  admission.refusal = inner_.refuse(403, "read_only",
+                                    "this node is read_only: send the request to another member, "
+                                    "or change the setting and send this node SIGHUP");
   return admission;
 }
 

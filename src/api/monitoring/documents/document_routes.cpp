@@ -35,7 +35,7 @@ Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
   std::erase_if(request.parameters, [](const auto& entry) { return entry.first == "node"; });
   std::vector<NodeDocument> nodes = co_await documents->of_all(request, only);
   if (nodes.empty())
-    co_return refused("unknown_node", "there is no node \"" + only + "\": see /v1/cluster",
+    co_return refused("unknown_node", "there is no node named \"" + only + "\" in this cluster",
                       call.asked);
   for (NodeDocument& node : nodes) hide_key_names(request.name, node, call.caller);
   co_return json_response(call.asked,

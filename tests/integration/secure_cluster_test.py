@@ -55,7 +55,14 @@ class Lagging(SecureClusterTest):
         token = self.new_token(first, "u", "admin")
         self.assertEqual(token["pending"], ["n2"])
         second.process.send_signal(signal.SIGCONT)
-        self.assertEqual(self.holder(second, token).put("large", bytes(100_000)).status, 201)
+
+        def stored():
+            answer = self.holder(second, token).put("large", bytes(100_000))
+            if answer.status != 201:  # a node that resumes may think for a moment that its peer has gone silent
+                self.assertEqual(answer.json()["code"], "quorum_not_met")
+            return answer.status == 201
+
+        wait_until(stored, 30, "the resumed node stores a value")
 
         # The epoch at its end says that the token is new, so only the leader can tell that it is false.
         false = f"ouro_{'1' * 16}_{'2' * 64}_999999"

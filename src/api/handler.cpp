@@ -245,6 +245,7 @@ void Handler::answered(const HttpHead& head, const HttpResponse& response, Durat
 HttpResponse Handler::refuse(unsigned status, std::string_view code, std::string_view detail) {
   Problem problem(status, std::string(code), std::string(detail));
   problem.retryable = status == 408 || status == 503;
+  problem.indeterminate = status == 500;  // the handler failed at an unknown point
   if (status == 503) problem.retry_after = 1;
   HttpResponse response = problem_response(problem, asked(HttpHead()));
   response.close = true;

@@ -154,6 +154,16 @@ TEST_CASE("what is no request gets a problem and the connection is closed") {
   CHECK(nlohmann::json::parse(response.body.view())["code"] == "bad_framing");
 }
 
+TEST_CASE("a request whose handler failed may have been applied") {
+  Bench bench;
+  const auto indeterminate = [&bench](unsigned status, const char* code) {
+    const HttpResponse response = bench.handler.refuse(status, code, "detail");
+    return nlohmann::json::parse(response.body.view()).at("indeterminate").get<bool>();
+  };
+  CHECK(indeterminate(500, "internal"));
+  CHECK_FALSE(indeterminate(503, "overloaded"));
+}
+
 TEST_CASE("every answer has a request id of its own") {
   Bench bench;
   const auto id_of = [](const HttpResponse& response) { return response.fields.front().second; };

@@ -84,8 +84,15 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   transport.complete(campaign.run(fault_time));
   nemesis.heal();
   clock_faults.heal();
-  const bool settled = cluster.wait(200s, [&] { return is_settled(cluster, person); });
-  if (person.deeds().lost > 0) transport.complete(campaign.recover());
+  const auto settle = [&] {
+    return cluster.wait(200s, [&] { return is_settled(cluster, person); });
+  };
+  bool settled = settle();
+  if (person.deeds().lost > 0) {
+    // A change waits for a shard that lost its majority before it could report its new voters.
+    transport.complete(campaign.recover());
+    settled = settle();
+  }
   transport.complete(campaign.verify());
 
   Findings findings{campaign.violations(), nemesis.log(), campaign.steps()};

@@ -239,8 +239,9 @@ TEST_CASE("a write that nobody waits for any more is not begun", "[together]") {
 TEST_CASE(
     "a write that comes again is acknowledged once it is on the disk, whatever else is written",
     "[home]") {
-  for (unsigned steps = 1; steps < 40; ++steps) {
-    Transfer t;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    Transfer t(seed);
     const SentFrame first = t.a().put(1, "v"), other = t.a().put(2, "v");
     const auto told = [](const SentFrame& sent) {
       return AddressedFrame{arc1, sent.data_key, sent.frame};
@@ -248,11 +249,11 @@ TEST_CASE(
     REQUIRE(t.b().run(t.b().home().writer().apply(told(first), engine::Durability::memory)));
     const auto beside = t.b().begin(t.b().home().writer().apply(told(other)));
     const auto again = t.b().begin(t.b().home().writer().apply(told(first)));
-    for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
-    const bool acknowledged = again->has_value() && (*again)->has_value();
+    REQUIRE(t.scheduler.run_until([&] { return again->has_value(); }, std::chrono::seconds(10)));
+    REQUIRE((*again)->has_value());
     t.b().power_loss();
     t.b().start();
-    if (acknowledged) CHECK(t.b().values(1).size() == 1);
+    CHECK(t.b().values(1).size() == 1);
   }
 }
 

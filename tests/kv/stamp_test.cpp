@@ -83,7 +83,7 @@ TEST_CASE("many quick restarts do not move a node's stamps ahead of its clock") 
   for (int run = 0; run < 20; ++run) {
     const SentFrame sent = t.a().put(0, "v");
     const WallTime now = t.a().world().loop(0).clock().wall();
-    CHECK(sent.frame.live.at(0).stamp.microseconds() < now + 15'000'000);
+    CHECK(sent.frame.live.at(0).stamp.microseconds() < now + 300'000);
     t.a().kill();
     t.a().start();
   }

@@ -109,6 +109,22 @@ TEST_CASE("a range read includes a write and a bucket that exist only as hints")
   CHECK(names->names == std::vector<std::string>{"b"});
 }
 
+TEST_CASE("a range read in small pages returns every key once") {
+  Fixture f;
+  Contents written;
+  for (int i = 0; i < 100; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    REQUIRE(f.put(key, key));
+    written[key] = {key};
+  }
+  for (const std::size_t limit : {1U, 3U, 17U}) {
+    CAPTURE(limit);
+    const auto contents = f.read_all(limit);
+    REQUIRE(contents.has_value());
+    CHECK(*contents == written);
+  }
+}
+
 TEST_CASE("a range read applies a hinted delete, and names the node that is down") {
   Fixture f;
   REQUIRE(f.put("k", "old"));

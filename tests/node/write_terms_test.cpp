@@ -1,4 +1,5 @@
 // What a write means, by bucket and by request, through a whole simulated cluster.
+#include "kv/model/placed.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
@@ -128,12 +129,15 @@ TEST_CASE("where the last writer wins all replicas show the same value, whole") 
   for (const NodeId node : {n1, n2, n3}) CHECK(three.values(node, 3).empty());
 }
 
-/// Writes twelve keys through a node, and counts the values that another one finds stamped more
-/// than a minute ahead of `now`.
+/// Writes twelve keys that a node coordinates, and counts the values that another one finds stamped
+/// more than a minute ahead of `now`.
 std::size_t stamped_ahead(Cluster& three, NodeId at, kv::Put put, WallTime now) {
   std::size_t ahead = 0;
-  for (int i = 0; i < 12; ++i) {
-    put.name.key = "key" + std::to_string(i);  // each node is the first replica of some
+  for (int i = 0, written = 0; written < 12; ++i) {
+    put.name.key = "key" + std::to_string(i);
+    const kv::Placed placed = kv::place(three.world.node(at).metadata().view(), put.name);
+    if (placed.replicas.writes.front() != at) continue;
+    ++written;
     REQUIRE(three.put(at, put).has_value());
     auto task = three.world.get(n2, put.name, std::nullopt, patience);
     const auto found = sim::run(three.world.scheduler(), sim::outside, std::move(task), 10s);

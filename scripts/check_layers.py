@@ -51,7 +51,7 @@ LAYERS["src/backup"] = Layer(("base", "runtime", "net", "src/client"),
                              RESULT + ("fmt/", "nlohmann/", "openssl/", "zstd.h", "expat.h"))
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node"),
-    ("CLI/", "toml++/", "nlohmann/", "spdlog/", "fmt/") + ASIO)
+    ("CLI/", "toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
 
 
 def in_order(*folders):

@@ -7,14 +7,14 @@ import sys
 import cpp_source
 
 RULES = "contrib/prometheus/ouro.rules.yml"
-PAGE = "docs/operating/deployment.md"
+PAGE = "docs/operating/runbook.md"
 ALERT = re.compile(r"\balert: (\w+)(?:(?!\balert:).)*?\bseverity: (\w+)|\balert: (\w+)", re.S)
 ENTRY = re.compile(r"^\| `(\w+)` \| (\w+) \| [^|\s][^|]* \| [^|\s][^|]* \|$", re.M)
 
 
 def main(root: pathlib.Path) -> int:
     alerts = {name or bare: severity for name, severity, bare in ALERT.findall((root / RULES).read_text())}
-    entries = dict(ENTRY.findall((root / PAGE).read_text().partition("## Runbook\n")[2]))
+    entries = dict(ENTRY.findall((root / PAGE).read_text()))
     problems = [f"{PAGE}: the alert {name} has no entry with a meaning and an action"
                 for name in alerts if name not in entries]
     for name, severity in entries.items():

@@ -20,6 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 README = ROOT / "README.md"
 USING = ROOT / "docs" / "using"
 TUTORIAL = USING / "tutorial.md"
+RECIPES = USING / "bucket-types.md"
 BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", re.M | re.S)
 SECONDS = 30
 
@@ -118,11 +119,11 @@ class Readme(unittest.TestCase):
         self.assertGreater(self.run_examples(TUTORIAL), 5)
 
     def test_the_guides_do_what_they_show(self):
-        guides = sorted(set(USING.glob("*.md")) - {TUTORIAL})
+        guides = sorted(set(USING.glob("*.md")) - {TUTORIAL, RECIPES})
         self.assertGreater(sum(self.run_examples(page) for page in guides), 15)
 
     def test_the_recipes_do_what_they_show(self):
-        self.assertGreater(self.run_examples(ROOT / "docs" / "consistency.md"), 4)
+        self.assertGreater(self.run_examples(RECIPES), 4)
 
     def test_the_reference_has_every_bucket_property_with_its_default(self):
         rows = re.findall(r"^\| `(\w+)` \| `([^`]+)` \|", (USING / "buckets.md").read_text(), re.M)

@@ -1,0 +1,81 @@
+# The manual as a searchable site: mkdocs build --strict --site-dir DIR
+site_name: Ouro
+site_dir: build-manual
+# Links name files, so the pages also open without a web server.
+use_directory_urls: false
+theme:
+  name: mkdocs
+  # The theme would load it from a CDN.
+  highlightjs: false
+extra_css: [site/extra.css]
+hooks: [docs/site/hooks.py]
+plugins:
+  # Dots and slashes separate words too, so that a part of a route or file name is found.
+  - search: {separator: '[\s\-/.,()]+'}
+
+nav:
+  - Home: README.md
+  - Using:
+      - using/tutorial.md
+      - using/rest-api.md
+      - using/clients.md
+      - using/bucket-types.md
+      - using/consistency.md
+      - using/strong-buckets.md
+      - using/buckets.md
+      - using/scans.md
+      - using/watches.md
+      - using/batches.md
+      - using/command-line.md
+      - using/import-export.md
+      - using/errors.md
+      - using/limits.md
+      - using/coming-from.md
+  - Operating:
+      - operating/installation.md
+      - operating/deployment.md
+      - operating/containers.md
+      - operating/configuration.md
+      - operating/resources.md
+      - operating/cluster.md
+      - security.md
+      - operating/access-control.md
+      - operating/encryption.md
+      - operating/proxies.md
+      - operating/restarts.md
+      - operating/upgrading.md
+      - operating/recovery.md
+      - operating/clocks.md
+      - operating/backup.md
+      - operating/monitoring.md
+      - operating/runbook.md
+      - operating/metrics.md
+      - operating/dashboard.md
+      - operating/disks.md
+      - operating/storage-tools.md
+  - Internals:
+      - internals/architecture.md
+      - internals/source-layout.md
+      - internals/names.md
+      - internals/replication.md
+      - internals/rules.md
+      - internals/strong-buckets.md
+      - internals/strong-model.md
+      - internals/hinted-handoff.md
+      - internals/anti-entropy.md
+      - internals/flow-control.md
+      - internals/topology.md
+      - internals/transfers.md
+      - internals/multi-key.md
+      - internals/ring.md
+      - internals/liveness.md
+      - internals/engine.md
+      - internals/backups.md
+      - internals/monitoring.md
+      - formats.md
+      - internals/scenarios.md
+      - decisions/README.md
+  - Reference:
+      - glossary.md
+      - benchmarks.md
+      - repository/CHANGELOG.md

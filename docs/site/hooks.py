@@ -6,8 +6,15 @@ import logging
 import os
 import pathlib
 import re
+import sys
 
+from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
+from mkdocs.structure.nav import Navigation
+from mkdocs.structure.pages import Page
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
+from check_docs import anchor  # noqa: E402
 
 DOCS = pathlib.Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
@@ -17,11 +24,6 @@ LINK = re.compile(r"(?<=\]\()(?![a-z]+:)[^)\s#]+(?=(?:#[^)\s]*)?\))")
 ITEM = re.compile(r"( *)(?:[-*]|\d+\.) +")
 
 log = logging.getLogger("mkdocs.hooks")
-
-
-def anchor(heading: str, _separator: str) -> str:
-    """The same as `anchor` in scripts/check_docs.py."""
-    return re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-")
 
 
 def site_path(source: pathlib.Path) -> str:
@@ -38,7 +40,7 @@ def linked_files(page: pathlib.Path) -> list[pathlib.Path]:
 
 
 def with_site_links(text: str, page: pathlib.Path) -> str:
-    def relink(match: re.Match) -> str:
+    def relink(match: re.Match[str]) -> str:
         target = (page.parent / match[0]).resolve()
         if not target.is_file():
             log.warning(f"{page.relative_to(ROOT)}: {match[0]} is not a file")
@@ -85,11 +87,11 @@ def with_strict_lists(text: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def on_config(config):
-    config.mdx_configs.setdefault("toc", {})["slugify"] = anchor
+def on_config(config: MkDocsConfig) -> None:
+    config.mdx_configs.setdefault("toc", {})["slugify"] = lambda heading, _separator: anchor(heading)
 
 
-def on_files(files, config):
+def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Adds the linked files outside docs/, and leaves out this script and the images that no page shows."""
     pending = [pathlib.Path(file.abs_src_path).resolve() for file in files.documentation_pages()]
     used = {*pending, *(DOCS / name for name in config.extra_css)}
@@ -108,14 +110,14 @@ def on_files(files, config):
     return Files(kept)
 
 
-def on_nav(nav, config, files):
+def on_nav(nav: Navigation, config: MkDocsConfig, files: Files) -> None:
     listed = {page.file.src_uri for page in nav.pages}
     for file in files.documentation_pages():
         if file.src_uri not in listed and not file.src_uri.startswith(("decisions/", OUTSIDE)):
             log.warning(f"{file.src_uri} is missing from the navigation in mkdocs.yml")
 
 
-def on_page_read_source(page, config):
+def on_page_read_source(page: Page, config: MkDocsConfig) -> str:
     source = pathlib.Path(page.file.abs_src_path).resolve()
     text = source.read_text()
     if source.suffix != ".md":

@@ -1,27 +1,37 @@
 #!/usr/bin/env bash
-# Prints the path of the previous release's binary, building it from git history if necessary.
+# Prints the path of a release's binary, building it from git history if necessary.
 #
-#   OURO_RELEASE_BINARY  use this binary and build nothing
-#   OURO_RELEASE_CACHE   where to build [build-release-12cd77f in the repository]
+# usage: tests/compat/build_release.sh 0.1.0|0.2.0
+#
+#   0.1.0                0.2.0
+#   OURO_RELEASE_BINARY  OURO_RELEASE_0_2_0_BINARY  use this binary and build nothing
+#   OURO_RELEASE_CACHE   OURO_RELEASE_0_2_0_CACHE   where to build [build-release-COMMIT in the repository]
 set -euo pipefail
-
-commit=12cd77fde7f6d49cf7e1bb65de5ff7d0e91aa925 # 0.1.0
 
 fail() {
   echo "error: $1" >&2
   exit 1
 }
 
-if [ -n "${OURO_RELEASE_BINARY:-}" ]; then
-  if [ ! -f "$OURO_RELEASE_BINARY" ] || [ ! -x "$OURO_RELEASE_BINARY" ]; then
-    fail "OURO_RELEASE_BINARY is not an executable file: $OURO_RELEASE_BINARY"
+case "${1:-}" in
+  0.1.0) commit=12cd77fde7f6d49cf7e1bb65de5ff7d0e91aa925 prefix=OURO_RELEASE ;;
+  0.2.0) commit=10838d4580201c888a69c2bc08c3521ed39b2766 prefix=OURO_RELEASE_0_2_0 ;;
+  *) fail "the argument must be a release, 0.1.0 or 0.2.0, and is '${1:-}'" ;;
+esac
+binary_variable=${prefix}_BINARY
+cache_variable=${prefix}_CACHE
+
+binary=${!binary_variable:-}
+if [ -n "$binary" ]; then
+  if [ ! -f "$binary" ] || [ ! -x "$binary" ]; then
+    fail "$binary_variable is not an executable file: $binary"
   fi
-  realpath "$OURO_RELEASE_BINARY"
+  realpath "$binary"
   exit
 fi
 
 root=$(realpath "$(dirname "$0")/../..")
-cache=$(realpath -m "${OURO_RELEASE_CACHE:-$root/build-release-${commit:0:7}}")
+cache=$(realpath -m "${!cache_variable:-$root/build-release-${commit:0:7}}")
 
 # Each step moves its result into place last, so an interrupted run resumes where it stopped.
 build() {
@@ -29,7 +39,7 @@ build() {
   . "$root/scripts/packages.sh"
   if [ ! -d "$cache/source" ]; then
     git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null ||
-      fail "commit ${commit:0:7} is not in this checkout: run 'git fetch --unshallow', or set OURO_RELEASE_BINARY"
+      fail "commit ${commit:0:7} is not in this checkout: run 'git fetch --unshallow', or set $binary_variable"
     mkdir -p "$cache/source.partial"
     git -C "$root" archive "$commit" | tar -x -C "$cache/source.partial"
     mv "$cache/source.partial" "$cache/source"

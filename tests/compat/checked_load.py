@@ -6,6 +6,7 @@ import threading
 import time
 
 import servers
+import strong_load
 
 # The first has strict quorums, so every read must see the last acknowledged write. The second has
 # the default sloppy quorums, which promise that only once hints are delivered.
@@ -61,25 +62,17 @@ def send_batch(node, operations):
     return document["results"] if response.status == 200 else [document] * len(operations)
 
 
-class Client(threading.Thread):
+class Client:
     """The only writer of its keys. It sends each request to a random node."""
 
+    kinds = KINDS
+
     def __init__(self, index, load):
-        super().__init__(daemon=True)
         self.index, self.load, self.random = index, load, random.Random(index)
         self.reused_keys = [(bucket, f"c{index}-{i}")
                             for bucket in (STRICT, SLOPPY) for i in range(KEYS_PER_BUCKET)]
         self.histories, self.number = collections.defaultdict(History), 0
         self.succeeded = collections.Counter()  # by node name and kind of request
-
-    def run(self):
-        try:
-            while not self.load.stopping.is_set():
-                self.step(self.random.choice(self.load.nodes))
-                time.sleep(0.01)
-        except Exception as error:
-            self.load.violations.append(f"client {self.index} failed: {error!r}")
-            raise
 
     def step(self, node):
         kind = self.random.choices(KINDS, (3, 3, 1, 2))[0]
@@ -145,30 +138,52 @@ class Client(threading.Thread):
 
 
 class CheckedLoad:
-    def __init__(self, nodes, clients=2):
+    """Runs the clients in threads. With `strong`, those of strong_load.py run as well."""
+
+    def __init__(self, nodes, strong=False):
         self.nodes = list(nodes)  # clients are sent to these; replaced as a whole
-        self.violations, self.stopping = [], threading.Event()
-        self.clients = [Client(index, self) for index in range(clients)]
+        self.violations, self.stopping, self.threads = [], threading.Event(), []
+        self.clients = [Client(index, self) for index in range(2)]
+        self.strong_clients = strong_load.strong_clients(self) if strong else []
+        self.all_clients = self.clients + self.strong_clients
 
     def start(self):
         self.nodes[0].call("PUT", f"/v1/buckets/{STRICT}", {"sloppy": False})
+        if self.strong_clients:
+            self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
+            servers.wait_until_available(self.nodes, strong_load.BANK)
         servers.wait_until_connected(self.nodes)
-        for client in self.clients:
-            client.start()
+        self.resume()
+
+    def resume(self):
+        self.stopping.clear()
+        self.threads = [threading.Thread(target=self.run, args=(client,), daemon=True) for client in self.all_clients]
+        for thread in self.threads:
+            thread.start()
+
+    def run(self, client):
+        try:
+            while not self.stopping.is_set():
+                client.step(client.random.choice(self.nodes))
+                time.sleep(0.01)
+        except Exception as error:
+            self.violations.append(f"client {client.index} failed: {error!r}")
+            raise
 
     def stop(self):
         self.stopping.set()
-        for client in self.clients:
-            if client.is_alive():
-                client.join()
+        for thread in self.threads:
+            thread.join()
+        for client in self.strong_clients:
+            client.disconnect()
 
     def succeeded(self, node, kind):
-        return sum(client.succeeded[node.name, kind] for client in self.clients)
+        return sum(client.succeeded[node.name, kind] for client in self.all_clients)
 
     def wait_for_progress(self, count=3):
         """Waits until every kind of request has succeeded again through every node."""
         goals = {(node, kind): self.succeeded(node, kind) + count
-                 for node in self.nodes for kind in KINDS}
+                 for node in self.nodes for client in self.all_clients for kind in client.kinds}
 
         def lacking():
             return [(node.name, kind) for (node, kind), goal in goals.items()
@@ -192,5 +207,8 @@ class CheckedLoad:
                 for (client, name), result in zip(keys[first:first + 100], results, strict=True):
                     assert result["status"] in (200, 300, 404), (name, result)
                     client.check(node, name, result)
+            for client in self.strong_clients:
+                client.verify(node)
+                client.disconnect()
         assert not self.violations, "\n".join(self.violations[:20])
         return len(keys)

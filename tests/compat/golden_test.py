@@ -1,102 +1,62 @@
 #!/usr/bin/env python3
-"""The current build opens and serves everything that release 0.1.0 stored or gave to its clients.
+"""The current build opens and serves everything that a release stored or gave to its clients.
 
-The data is in tests/golden/cluster-0.1.0; make_golden.py shows what was written.
+The data is in tests/golden/cluster-VERSION; make_golden.py shows what was written.
 """
-import datetime
 import json
-import pathlib
-import re
-import shutil
-import tempfile
 import unittest
 
 import servers
+from golden_additions import AccessChecks, StrongChecks
+from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
+from releases import V0_1_0, V0_2_0
 from servers import CURRENT
-from stored_values import bytes_of, escape, read_values
+from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
-GOLDEN = servers.ROOT / "tests" / "golden" / "cluster-0.1.0"
-EXPECTED = json.loads((GOLDEN / "expected.json").read_text())
-NAMES = ["n1", "n2", "n3"]
 CHANGES = {"log0": "put", "log1": "put", "log2": "put", "log3": "put", "table0": "delete"}
 
 
-def unexpired(values):
-    now = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    return [value for value in values if "expires" not in value or value["expires"] > now]
-
-
-def expected_keys(bucket):
+def expected_keys(release, bucket):
     return {record["key"]: unexpired(record["values"])
-            for record in EXPECTED["keys"] if record["bucket"] == bucket}
+            for record in release.expected["keys"] if record["bucket"] == bucket}
 
 
-def copy_golden(add_cleanup):
-    """A private copy: git does not keep the permissions that a node requires."""
-    temporary = pathlib.Path(tempfile.mkdtemp(prefix="ouro-golden-"))
-    add_cleanup(shutil.rmtree, temporary, ignore_errors=True)
-    root = shutil.copytree(GOLDEN, temporary / "cluster")
-    for path in (root, *root.rglob("*")):
-        path.chmod(0o700 if path.is_dir() else 0o600)
-    return root
+class Files:
+    """Checks of the files of `release` that start no node."""
 
-
-def golden_servers(add_cleanup):
-    """The stopped nodes of a private copy, on free ports."""
-    nodes = servers.new_servers(copy_golden(add_cleanup), NAMES)
-    shift = nodes[0].port - EXPECTED["first_port"]
-    for node in nodes:
-        add_cleanup(node.kill)
-        config = node.config.read_text().replace("127.0.0.1", node.host)
-        node.config.write_text(
-            re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config))
-    return nodes
-
-
-def follow_watch(node, count):
-    """The last event of each key after the golden cursor, once there are `count` keys."""
-    events, cursor = {}, EXPECTED["watch_cursor"]
-
-    def poll():
-        nonlocal cursor
-        changes = node.call("GET", f"/v1/watch/events?feed=longpoll&timeout=5000&since={cursor}")
-        assert not changes["resync"], changes
-        events.update((event["key"], event["event"]) for event in changes["events"])
-        cursor = changes["cursor"]
-        return len(events) >= count
-
-    servers.wait_until(poll, lambda: f"the watch yields {count} keys: {events}")
-    return events
-
-
-class Files(unittest.TestCase):
     def test_every_database_passes_verification_and_has_tables_and_an_unflushed_log(self):
-        root = copy_golden(self.addCleanup)
+        root = copy_golden(self.release, self.addCleanup)
+        key = {"OURO_ENCRYPTION_KEY_FILE": str(root / "security/master.key")} if self.release.has_security else {}
+        strong = ["strong"] if self.release.has_strong_buckets else []
         for name in NAMES:
-            for database in ("data", "meta"):
-                verified = servers.run(CURRENT, "engine", "verify", root / name / database)
+            for database in ("data", "meta", *strong):
+                verified = servers.run(CURRENT, "engine", "verify", root / name / database, **key)
                 self.assertEqual(verified.returncode, 0, verified)
-            stats = json.loads(
-                servers.run(CURRENT, "engine", "stats", "--json", root / name / "data").stdout)
-            self.assertGreater(stats["tables"][0]["levels"][0]["entries"], 30)
-            self.assertGreater(stats["log_changes"], 100)
+            for database in ("data", *strong):
+                stats = json.loads(
+                    servers.run(CURRENT, "engine", "stats", "--json", root / name / database, **key).stdout)
+                self.assertGreater(stats["tables"][0]["levels"][0]["entries"], 30 if database == "data" else 5)
+                self.assertGreater(stats["log_changes"], 100 if database == "data" else 20)
 
     def test_configuration_files_are_accepted(self):
-        for name in ("sample", "joiner", *NAMES):
-            checked = servers.run(CURRENT, "config", "check", GOLDEN / f"{name}.toml")
+        root = copy_golden(self.release, self.addCleanup)
+        for name in ("sample.toml", *self.release.settings, *(f"{name}.toml" for name in NAMES)):
+            checked = servers.run(CURRENT, "config", "check", name, cwd=root)
             self.assertEqual(checked.returncode, 0, checked)
 
     def test_every_setting_in_a_file_keeps_its_meaning(self):
-        shown = servers.run(CURRENT, "config", "show", "--json", "--config", GOLDEN / "joiner.toml")
-        self.assertEqual(shown.returncode, 0, shown)
-        self.assertEqual({setting["name"]: setting["value"]
-                          for setting in json.loads(shown.stdout)["settings"]
-                          if setting["origin"] == "file"}, EXPECTED["joiner_settings"])
+        root = copy_golden(self.release, self.addCleanup)
+        for name, expected in self.release.settings.items():
+            shown = servers.run(CURRENT, "config", "show", "--json", "--config", name, cwd=root)
+            self.assertEqual(shown.returncode, 0, shown)
+            self.assertEqual({setting["name"]: setting["value"]
+                              for setting in json.loads(shown.stdout)["settings"]
+                              if setting["origin"] == "file"}, expected)
 
 
 class Encryption(unittest.TestCase):
     def test_a_restart_and_a_rewrite_encrypt_everything(self):
-        nodes = golden_servers(self.addCleanup)
+        nodes = golden_servers(V0_1_0, self.addCleanup)
         root = nodes[0].root
 
         def files_with_a_plain_value():
@@ -112,24 +72,25 @@ class Encryption(unittest.TestCase):
         for node in nodes:
             rewritten = node.command("encryption", "rewrite", node.name)
             self.assertEqual(rewritten.returncode, 0, rewritten)
-        for key, values in expected_keys("plain").items():
+        for key, values in expected_keys(V0_1_0, "plain").items():
             self.assertEqual(read_values(nodes[0], "plain", key, "?r=3"), values)
         for node in nodes:
             node.stop()
         self.assertEqual(files_with_a_plain_value(), [])
 
 
-class Cluster(unittest.TestCase):
-    """Each test writes only to buckets that no other test reads."""
+class Cluster:
+    """Checks of the running cluster of `release`. Each test writes only to buckets that no other test reads."""
 
     @classmethod
     def setUpClass(cls):
-        cls.nodes = golden_servers(cls.addClassCleanup)
+        cls.expected = cls.release.expected
+        cls.nodes = golden_servers(cls.release, cls.addClassCleanup)
         # While n3 is down its hints stay pending, and the cluster cannot close earlier boots, after
         # which a watch cursor of this age is rightly too old.
         servers.start(cls.nodes[:2], CURRENT)
         servers.wait_until_connected(cls.nodes[:2])
-        cls.changes = follow_watch(cls.nodes[1], len(CHANGES))
+        cls.changes = follow_watch(cls.nodes[1], "events", cls.expected["watch_cursor"], len(CHANGES))
         servers.wait_until(
             lambda: sum(node.metric("ouro_hints") for node in cls.nodes[:2]), "hints are counted")
         servers.start(cls.nodes[2:], CURRENT)
@@ -139,7 +100,7 @@ class Cluster(unittest.TestCase):
 
     def test_every_node_returns_every_value_with_its_etag_type_dates_and_metadata(self):
         for node in self.nodes:
-            for record in EXPECTED["keys"]:
+            for record in self.expected["keys"]:
                 if record["bucket"] == "contexts":
                     continue
                 with self.subTest(node=node.name, bucket=record["bucket"], key=record["key"]):
@@ -147,77 +108,82 @@ class Cluster(unittest.TestCase):
                     found = read_values(node, record["bucket"], record["key"], "?r=1&pr=1")
                     self.assertEqual(found, unexpired(record["values"]))
 
-    def test_metadata_with_a_name_that_no_header_can_carry_stays_readable(self):
-        [result] = self.nodes[1].batch([{"op": "get", "bucket": "odd", "key": "meta"}])
-        self.assertEqual((result["status"], result["value"]), (200, "readable"))
-
     def test_listings_omit_deleted_and_expired_keys_and_dropped_buckets(self):
         for bucket in ("plain", "carts", "single", "pair", "dropped", "emptied"):
-            live = [key for key, values in expected_keys(bucket).items() if values]
+            live = [key for key, values in expected_keys(self.release, bucket).items() if values]
             for order in ("key", "token"):
                 with self.subTest(bucket=bucket, order=order):
                     items = self.nodes[2].call("GET", f"/v1/kv/{bucket}?order={order}")["items"]
                     self.assertCountEqual([escape(bytes_of(item, "key")) for item in items], live)
 
     def test_pending_hints_are_delivered(self):
-        self.assertTrue(EXPECTED["only_in_hints"])
+        self.assertTrue(self.expected["only_in_hints"])
         servers.wait_until(lambda: not any(node.metric("ouro_hints") for node in self.nodes),
                            "no hints are pending")
-        for key in EXPECTED["only_in_hints"]:
+        for key in self.expected["only_in_hints"]:
             response = self.nodes[2].get(key, "single", "?consistency=strict")
             self.assertEqual((response.status, response.body), (200, b"only in a hint"))
 
     def test_the_ring_and_bucket_properties_are_unchanged(self):
         for node in self.nodes:
-            self.assertEqual(node.call("GET", "/v1/ring")["owners"], EXPECTED["owners"])
+            self.assertEqual(node.call("GET", "/v1/ring")["owners"], self.expected["owners"])
             listed = node.call("GET", "/v1/buckets")
-            self.assertEqual(len(listed["buckets"]), len(EXPECTED["buckets"]))
+            self.assertEqual(len(listed["buckets"]), len(self.expected["buckets"]))
             for found, expected in zip([listed["defaults"], *listed["buckets"]],
-                                       [EXPECTED["defaults"], *EXPECTED["buckets"]]):
+                                       [self.expected["defaults"], *self.expected["buckets"]]):
                 self.assertEqual({name: found.get(name) for name in expected}, expected)
 
     def test_a_context_replaces_exactly_the_value_that_it_covers(self):
         node = self.nodes[1]
-        self.assertEqual(read_values(node, "contexts", "cart"), expected_keys("contexts")["cart"])
-        written = node.put("cart", b"new", bucket="contexts", Ouro_Context=EXPECTED["context"])
+        self.assertEqual(read_values(node, "contexts", "cart"), expected_keys(self.release, "contexts")["cart"])
+        written = node.put("cart", b"new", bucket="contexts", Ouro_Context=self.expected["context"])
         self.assertEqual(written.status, 204, written)
         self.assertCountEqual(map(bytes_of, read_values(node, "contexts", "cart")),
                               [b"new", b"not covered"])
 
     def test_a_list_cursor_continues_where_it_stopped(self):
-        for order, first in EXPECTED["list_pages"].items():
+        for order, first in self.expected["list_pages"].items():
             with self.subTest(order=order):
                 rest = self.nodes[1].call(
                     "GET", f"/v1/kv/paged?order={order}&cursor={first['cursor']}")
                 keys = first["keys"] + [item["key"] for item in rest["items"]]
                 self.assertEqual(keys if order == "key" else sorted(keys),
-                                 list(expected_keys("paged")))
+                                 list(expected_keys(self.release, "paged")))
 
     def test_a_watch_cursor_yields_the_changes_made_after_it(self):
         self.assertEqual(self.changes, CHANGES)
 
     def test_an_export_file_is_imported(self):
         node = self.nodes[0]
-        imported = node.command("import", GOLDEN / "export.ndjson", "--bucket", "imported")
+        imported = node.command("import", self.release.cluster / "export.ndjson", "--bucket", "imported")
         self.assertEqual(imported.returncode, 0, imported)
-
-        def content(values):
-            return [(bytes_of(value), value["content_type"], value.get("meta"), "expires" in value)
-                    for value in values]
-
-        for key, values in expected_keys("plain").items():
+        for key, values in expected_keys(self.release, "plain").items():
             with self.subTest(key=key):
-                # The file has the newest of a key's siblings.
-                self.assertEqual(content(read_values(node, "imported", key)), content(values[:1]))
+                exported = values if self.release.exports_siblings else values[:1]  # the newest
+                self.assertEqual(content_of(read_values(node, "imported", key)), content_of(exported))
+
+    def test_a_retry_with_an_idempotency_key_is_not_applied_again(self):
+        for key, name in (("table/idempotent", "table-1"), ("log/idempotent", "log-1")):
+            [stored] = expected_keys(self.release, "plain")[key]
+            retry = {"op": "put", "bucket": "plain", "key": key, "value": "once", "idempotency_key": name}
+            [result] = self.nodes[0].batch([retry])
+            self.assertEqual(result["etag"].strip('"'), stored["etag"].strip('"'), result)
+
+    def test_every_node_accepts_new_writes(self):
+        for node in self.nodes:
+            self.assertEqual(node.put(node.name, b"new", bucket="new", query="?w=3").status, 201)
+            self.assertEqual(self.nodes[0].get(node.name, "new").body, b"new")
 
 
-class ClusterAtTheNewLevel(Cluster):
-    """The same checks after the feature level is raised and every node has restarted."""
+class AtTheHighestLevel:
+    """Repeats the checks of a Cluster after the feature level is raised and every node has restarted."""
 
     @classmethod
     def setUpClass(cls):
+        if servers.highest_level() == cls.release.level:
+            raise unittest.SkipTest(f"the current build has no feature level above {cls.release.level}")
         super().setUpClass()
-        servers.raise_feature_level(cls.nodes, servers.NEW_LEVEL)
+        servers.raise_feature_level(cls.nodes, servers.highest_level())
         for node in cls.nodes:
             node.stop()
         servers.start(cls.nodes, CURRENT)
@@ -228,12 +194,40 @@ class ClusterAtTheNewLevel(Cluster):
     def test_a_watch_cursor_yields_the_changes_made_after_it(self):
         """By now the cursor may be too old, but it may not be misread."""
         response = self.nodes[1].ask(
-            "GET", f"/v1/watch/events?feed=longpoll&timeout=5000&since={EXPECTED['watch_cursor']}")
+            "GET", f"/v1/watch/events?feed=longpoll&timeout=5000&since={self.expected['watch_cursor']}")
         if response.status != 200:
             self.assertEqual(response.json()["code"], "cursor_too_old", response)
             return
         events = {event["key"]: event["event"] for event in response.json()["events"]}
         self.assertLessEqual(events.items(), CHANGES.items())
+
+
+class Files010(Files, unittest.TestCase):
+    release = V0_1_0
+
+
+class Cluster010(Cluster, unittest.TestCase):
+    release = V0_1_0
+
+    def test_metadata_with_a_name_that_no_header_can_carry_stays_readable(self):
+        [result] = self.nodes[1].batch([{"op": "get", "bucket": "odd", "key": "meta"}])
+        self.assertEqual((result["status"], result["value"]), (200, "readable"))
+
+
+class Cluster010AtTheHighestLevel(AtTheHighestLevel, Cluster010):
+    pass
+
+
+class Files020(Files, unittest.TestCase):
+    release = V0_2_0
+
+
+class Cluster020(StrongChecks, AccessChecks, Cluster, unittest.TestCase):
+    release = V0_2_0
+
+
+class Cluster020AtTheHighestLevel(AtTheHighestLevel, Cluster020):
+    pass
 
 
 if __name__ == "__main__":

@@ -3,6 +3,10 @@
 
 usage: tests/compat/make_golden.py BINARY DIRECTORY
 
+BINARY is a release that releases.py lists. The cluster uses the features that this release has.
+
+A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
+
 The nodes run with their clocks set to 2025-01-01, which needs a C compiler. Short TTLs, hints and
 cursors are then already old wherever golden_test.py runs, so the date does not affect its result.
 """
@@ -15,14 +19,18 @@ import sys
 import tempfile
 import time
 
+import make_golden_additions as additions
 import servers
+from golden_cluster import NAMES, WRITTEN_AT
+from releases import RELEASES
+from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
 # A restarted node dials its former addresses. These ports are above those that other tests choose
 # and those that Linux gives to clients.
 FIRST_PORT = 61770
-WRITTEN_AT = 1_735_689_600  # 2025-01-01
 LONGEST_TTL = 999_999_999
+CERTIFICATE_DAYS = 36_500
 
 # A node that is started under libfaketime hangs.
 CLOCK_SOURCE = """\
@@ -33,6 +41,11 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
   const int result = syscall(SYS_clock_gettime, clock, now);
   if (result == 0 && clock == CLOCK_REALTIME) now->tv_sec += SHIFT;
   return result;
+}
+time_t time(time_t* copy) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  return copy ? (*copy = now.tv_sec) : now.tv_sec;
 }
 """
 
@@ -46,7 +59,7 @@ BUCKETS = {
     "emptied": {"w": 3},
 }
 
-# Every setting, with a value other than its default where that is safe.
+# Every setting of 0.1.0, with a value other than its default where that is safe.
 JOINER_CONFIG = """\
 data_dir = "/var/lib/ouro"
 http_port = 8080
@@ -154,7 +167,7 @@ def flush(writer, nodes):
     writer.delete("filler", "filler")
 
 
-def write_with_all_nodes_up(writer, nodes):
+def write_with_all_nodes_up(release, writer, nodes):
     """Returns the tokens that a client holds across the upgrade."""
     server = writer.server
     for bucket, properties in BUCKETS.items():
@@ -167,19 +180,23 @@ def write_with_all_nodes_up(writer, nodes):
         writer.put(bucket, key, "in an SSTable")
     for number in range(10):
         writer.put("paged", f"key{number}", str(number))
-    flush(writer, nodes)
+    # Sweeping a bucket flushes the memtables, so this must precede what is to stay in the log.
+    writer.drop("dropped")
+    writer.drop("emptied", "?keep=properties")
+    if release.has_security:
+        additions.rotate_master_key(nodes)
+    else:
+        flush(writer, nodes)
 
     watch = server.call("GET", "/v1/watch/events?feed=longpoll&since=now&timeout=1000")
     write_every_kind(writer, "log")
     writer.put("plain", "replaced", "in the log")
     writer.delete("plain", "removed")
     writer.delete("events", "table0")
-    writer.drop("dropped")
-    writer.drop("emptied", "?keep=properties")
     writer.put("emptied", "new", "written after the bucket was emptied")
-    # Only a batch can store this name, which is not valid in a header.
-    server.batch([{"op": "put", "bucket": "odd", "key": "meta", "value": "readable",
-                   "meta": {"first name": "Ana"}}])
+    if release.version == "0.1.0":  # only its batches store a name that is not valid in a header
+        server.batch([{"op": "put", "bucket": "odd", "key": "meta", "value": "readable",
+                       "meta": {"first name": "Ana"}}])
     unseen = server.get("cart", "contexts").headers["ouro-context"]
     context = writer.put("contexts", "cart", "covered by the context", context=unseen)
     writer.put("contexts", "cart", "not covered", sibling=True, context=unseen)
@@ -202,11 +219,6 @@ def write_hints(writer, down):
     return keys
 
 
-def output_of(process):
-    assert process.returncode == 0, process
-    return process.stdout
-
-
 def clock_in_the_past(directory):
     """Builds a library that shifts the wall clock, and returns the variable that loads it."""
     source, library = directory / "clock.c", directory / "clock.so"
@@ -216,19 +228,33 @@ def clock_in_the_past(directory):
     return {"LD_PRELOAD": str(library)}
 
 
-def write_cluster(binary, nodes, output):
+def write_cluster(release, binary, nodes, output):
     """Runs the cluster, ends it, and returns what golden_test.py must find."""
-    servers.write_founder_configs(nodes, "memory_mib = 64\nmemtable_mib = 1\n")
-    servers.start(nodes, binary, **clock_in_the_past(nodes[0].root))
+    clock = clock_in_the_past(nodes[0].root)
+    if release.has_security:
+        servers.secure(nodes, binary, "--days", CERTIFICATE_DAYS, **clock)
+    servers.write_founder_configs(nodes, "" if release.has_security else "memory_mib = 64\nmemtable_mib = 1\n")
+    servers.start(nodes, binary, **clock)
     first, second, down = nodes
     writer = Writer(first)
-    expected = write_with_all_nodes_up(writer, nodes)
+    expected = {}
+    if release.has_security:
+        expected.update(additions.write_access(first, CERTIFICATE_DAYS, clock))
+        additions.write_older_backup(first, output, clock)
+    if release.has_strong_buckets:
+        expected.update(additions.write_strong_tables(nodes, LONGEST_TTL, expected["tokens"]["worker"]))
+    expected.update(write_with_all_nodes_up(release, writer, nodes))
+    if release.has_strong_buckets:
+        expected.update(additions.write_strong_log(first, LONGEST_TTL))
     buckets = first.call("GET", "/v1/buckets")
     expected.update(defaults=buckets["defaults"], buckets=buckets["buckets"],
                     owners=first.call("GET", "/v1/ring")["owners"], first_port=FIRST_PORT)
     for node in nodes:
         servers.synchronize(node)
     before = writer.record()
+    if release.has_security:
+        additions.write_backups(first, output, clock)
+        expected["backup_keys"] = before + additions.record_strong_keys(first)
 
     down.stop()
     servers.wait_until_unreachable(down, first)
@@ -236,7 +262,9 @@ def write_cluster(binary, nodes, output):
     expected["only_in_hints"] = write_hints(writer, down)
     keys = {(record["bucket"], record["key"]): record for record in before + writer.record()}
     expected["keys"] = list(keys.values())
-    (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain")))
+    if release.has_strong_buckets:
+        expected.update(additions.write_without_a_replica(nodes[:2]))
+    (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain", **clock)))
     servers.wait_until(lambda: first.metric("ouro_hints") + second.metric("ouro_hints")
                        >= 2 + len(expected["only_in_hints"]), "the hints are stored")
     # SIGKILL, so that these two must recover from their write-ahead logs.
@@ -245,14 +273,19 @@ def write_cluster(binary, nodes, output):
     return expected
 
 
-def write_configs(binary, output):
-    """Returns the settings that the binary reads from the joiner's file."""
+def write_configs(release, binary, output):
+    """Returns the settings that the binary reads from each file. Together they set all."""
     (output / "sample.toml").write_bytes(output_of(servers.run(binary, "config", "sample")))
-    (output / "joiner.toml").write_text(JOINER_CONFIG)
-    shown = servers.run(binary, "config", "show", "--json", "--config", output / "joiner.toml")
-    settings = json.loads(output_of(shown))["settings"]
-    assert all(setting["origin"] == "file" for setting in settings), "JOINER_CONFIG is incomplete"
-    return {setting["name"]: setting["value"] for setting in settings}
+    expected = {}
+    for name, text in {"joiner": JOINER_CONFIG, **(additions.CONFIGS if release.has_security else {})}.items():
+        (output / f"{name}.toml").write_text(text)
+        shown = servers.run(binary, "config", "show", "--json", "--config", f"{name}.toml", cwd=output)
+        settings = json.loads(output_of(shown))["settings"]
+        expected[f"{name}_settings"] = {setting["name"]: setting["value"]
+                                        for setting in settings if setting["origin"] == "file"}
+    unset = {setting["name"] for setting in settings}.difference(*expected.values())
+    assert not unset, f"no configuration file sets {unset}"
+    return expected
 
 
 def format_expected(expected):
@@ -267,18 +300,22 @@ def format_expected(expected):
 
 
 def main(binary, output):
+    version = json.loads(output_of(servers.run(binary, "version", "--json")))["version"]
+    [release] = [release for release in RELEASES if release.version == version]
     output.mkdir()
     with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
-        nodes = servers.new_servers(root, ["n1", "n2", "n3"], "127.0.0.1", FIRST_PORT)
+        nodes = servers.new_servers(root, NAMES, "127.0.0.1", FIRST_PORT)
         try:
-            expected = write_cluster(binary, nodes, output)
+            expected = write_cluster(release, binary, nodes, output)
         finally:
             for node in nodes:
                 node.kill()
         for node in nodes:
             shutil.copytree(node.root / node.name, output / node.name)
             shutil.copy(node.config, output)
-    expected["joiner_settings"] = write_configs(binary, output)
+        if release.has_security:
+            shutil.copytree(nodes[0].root / "security", output / "security")
+    expected.update(write_configs(release, binary, output))
     (output / "expected.json").write_text(format_expected(expected))
 
 

@@ -1,13 +1,17 @@
 """`ouro serve` processes whose binary can change from one start to the next."""
+import contextlib
+import functools
 import http.client
 import json
 import os
 import pathlib
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -21,7 +25,6 @@ cluster.Record.path = None
 CURRENT = os.path.abspath(cluster.OURO)
 # A loopback address for this process alone: other tests cannot take the ports of a stopped node.
 HOST = "127.{}.{}.{}".format(*(random.randrange(1, 255) for _ in range(3)))
-OLD_LEVEL, NEW_LEVEL = 1, 2  # the feature levels of the release and of the current build
 WAIT_SECONDS = 120
 JSON = {"Content-Type": "application/json"}
 TRANSPORT_ERRORS = (OSError, http.client.HTTPException)
@@ -39,11 +42,23 @@ def wait_until(holds, what, seconds=WAIT_SECONDS):
     return result
 
 
-def run(binary, *arguments, cwd=None, **environment):
+def run(binary, *arguments, cwd=None, stdin=b"", **environment):
     """Runs a command to its end, unaffected by the caller's OURO_* variables."""
-    return subprocess.run([binary, *map(str, arguments)], stdin=subprocess.DEVNULL, cwd=cwd,
+    return subprocess.run([binary, *map(str, arguments)], input=stdin, cwd=cwd,
                           capture_output=True, timeout=WAIT_SECONDS, check=False,
                           env=environment_with(environment))
+
+
+def output_of(process):
+    """The standard output of a finished command, which must have succeeded."""
+    assert process.returncode == 0, process
+    return process.stdout
+
+
+def temporary_directory(add_cleanup):
+    root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-compat-"))
+    add_cleanup(shutil.rmtree, root, ignore_errors=True)
+    return root
 
 
 def environment_with(variables):
@@ -60,6 +75,10 @@ class Server(cluster.Node):
         self.address = f"{host}:{port}"
         self.config, self.log = self.root / f"{name}.toml", self.root / f"{name}.log"
         self.binary = self.process = None
+        self.credentials = {}  # the environment variables that authenticate a command
+
+    def security_setting(self):
+        return f'security_dir = "security/nodes/{self.name}"\n' if self.tls else ""
 
     def launch(self, binary, **environment):
         self.binary = binary
@@ -109,9 +128,9 @@ class Server(cluster.Node):
     def batch(self, operations):
         return self.call("POST", "/v1/batch", {"ops": operations})["results"]
 
-    def command(self, *arguments):
+    def command(self, *arguments, **environment):
         """Runs `ouro ARGUMENTS` with this node's binary against this node."""
-        return run(self.binary, *arguments, "--node", self.address)
+        return run(self.binary, *arguments, "--node", self.address, **self.credentials, **environment)
 
     def metric(self, name):
         """The sum of a metric's samples."""
@@ -128,6 +147,24 @@ def new_servers(root, names, host=HOST, first_port=None):
     return [Server(root, name, host, first_port + 2 * i) for i, name in enumerate(names)]
 
 
+def secure(servers, binary, *options, **environment):
+    """Issues certificates from the CA in `root`/security, which is created if necessary.
+
+    Requests are then sent over TLS as the admin, and configurations that are written afterwards turn
+    on TLS, authentication and encryption at rest.
+    """
+    security = servers[0].root / "security"
+    if not security.exists():
+        output_of(run(binary, "security", "init", "--dir", security, *options, **environment))
+    for server in servers:
+        output_of(run(binary, "security", "node", server.name, "--host", server.host, "--dir", security,
+                      *options, **environment))
+        server.tls = cluster.tls_context(security / "ca.crt")
+        server.token = (security / "admin.token").read_text().strip()
+        server.credentials = {"OURO_CA_FILE": str(security / "ca.crt"),
+                              "OURO_TOKEN_FILE": str(security / "admin.token")}
+
+
 def write_founder_configs(founders, settings=""):
     members = "".join(
         f'\n[[node]]\nid = {i + 1}\nname = "{server.name}"\nhost = "{server.host}"\n'
@@ -135,15 +172,21 @@ def write_founder_configs(founders, settings=""):
         for i, server in enumerate(founders))
     for server in founders:
         server.config.write_text(
-            f'self = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n{settings}\n'
+            f'self = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n'
+            f"{server.security_setting()}{settings}\n"
             f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = 64\nn = 3\nr = 0\nw = 0\n{members}')
 
 
 def write_joiner_config(server, member):
+    write_single_config(server, f'join = ["{member.host}:{member.peer_port}"]\n')
+
+
+def write_single_config(server, settings=""):
+    """Without `join` among the settings, the node bootstraps a cluster of its own."""
     server.config.write_text(
         f'name = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n'
         f'bind = "{server.host}"\nhttp_port = {server.port}\npeer_port = {server.peer_port}\n'
-        f'join = ["{member.host}:{member.peer_port}"]\n')
+        f"{server.security_setting()}{settings}")
 
 
 def start(servers, binary, **environment):
@@ -152,6 +195,37 @@ def start(servers, binary, **environment):
         server.launch(binary, **environment)
     for server in servers:
         server.wait_until_ready()
+    for server in servers:
+        if server.token:
+            wait_until_accepted(server)
+
+
+def wait_until_accepted(client):
+    """Waits until a node accepts a client's token. A new cluster is ready before it has enrolled one."""
+    wait_until(lambda: client.ask("GET", "/v1/auth/whoami").status == 200, f"{client.name} accepts the token")
+
+
+def start_cluster(add_cleanup, names, binary, is_secure=False):
+    """A new, connected cluster in a temporary directory."""
+    nodes = new_servers(temporary_directory(add_cleanup), names)
+    for node in nodes:
+        add_cleanup(node.kill)
+    if is_secure:
+        secure(nodes, binary)
+    if len(nodes) == 1:
+        write_single_config(nodes[0])
+    else:
+        write_founder_configs(nodes)
+    start(nodes, binary)
+    wait_until_connected(nodes)
+    return nodes
+
+
+def wait_until_available(servers, strong_bucket):
+    """Waits until every shard of a strong bucket serves through each server."""
+    for server in servers:
+        wait_until(lambda: server.ask("GET", f"/v1/kv/{strong_bucket}?limit=1&snapshot=1").status == 200,
+                   lambda: f"{strong_bucket} is available on {server.name}\n{server.log_tail()}")
 
 
 def wait_until_connected(servers):
@@ -182,6 +256,14 @@ def synchronize(server):
         return server.ask("POST", "/v1/hints/sync", body, JSON).status == 200
 
     wait_until(synchronized, lambda: f"{server.name} has every write\n{server.log_tail()}")
+
+
+@functools.cache
+def highest_level():
+    """The highest feature level of the current build, at which its new clusters start."""
+    with contextlib.ExitStack() as stack:
+        [node] = start_cluster(stack.callback, ["n1"], CURRENT)
+        return node.call("GET", "/v1/cluster")["members"][0]["feature_level_max"]
 
 
 def raise_feature_level(servers, level):

@@ -1,9 +1,10 @@
 """Reads a key as a client does, in a form that can be recorded and compared."""
 import base64
+import datetime
 import urllib.parse
 
 HEADERS = {"etag": "etag", "content-type": "content_type", "last-modified": "last_modified",
-           "ouro-expires": "expires"}
+           "ouro-expires": "expires", "ouro-lease": "lease"}
 SIBLING_FIELDS = (*HEADERS.values(), "meta", "value", "value_base64")
 META = "ouro-meta-"
 
@@ -21,6 +22,16 @@ def value_field(data):
 
 def bytes_of(item, field="value"):
     return item[field].encode() if field in item else base64.b64decode(item[f"{field}_base64"])
+
+
+def unexpired(values):
+    now = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    return [value for value in values if "expires" not in value or value["expires"] > now]
+
+
+def content_of(values):
+    """What an import or a restore must keep of each value."""
+    return [(bytes_of(value), value["content_type"], value.get("meta"), "expires" in value) for value in values]
 
 
 def read_values(server, bucket, escaped_key, query=""):

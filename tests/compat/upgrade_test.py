@@ -1,148 +1,21 @@
 #!/usr/bin/env python3
-"""Clusters move between the previous release and the current build under checked load.
+"""Clusters move between each release and the current build under checked load.
 
-The current build is OURO_BINARY. The release comes from build_release.sh, which builds it on first
-use unless OURO_RELEASE_BINARY names one.
+The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
 """
-import json
 import pathlib
-import shutil
-import subprocess
-import tempfile
 import unittest
 
 import servers
-from checked_load import STRICT, CheckedLoad, value_of
-from servers import CURRENT, NEW_LEVEL, OLD_LEVEL
+from checked_load import STRICT, value_of
+from releases import V0_1_0, V0_2_0
+from rolling_cluster import FAILED, RollingCluster
+from servers import CURRENT
+from strong_load import ACCOUNTS, BANK, LOCK
 
-FAILED = 1
 
-
-class Upgrade(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        script = pathlib.Path(__file__).with_name("build_release.sh")
-        cls.release = subprocess.run([script], stdout=subprocess.PIPE, text=True,
-                                     check=True).stdout.strip()
-
-    def setUp(self):
-        self.root = tempfile.mkdtemp(prefix="ouro-upgrade-")
-        self.addCleanup(shutil.rmtree, self.root, ignore_errors=True)
-        self.nodes = servers.new_servers(self.root, ["n1", "n2", "n3"])
-        for node in self.nodes:
-            self.addCleanup(node.kill)
-        servers.write_founder_configs(self.nodes)
-        servers.start(self.nodes, self.release)
-        self.load = CheckedLoad(self.nodes)
-        self.addCleanup(self.load.stop)
-        self.load.start()
-        self.load.wait_for_progress(20)
-
-    def others(self, node):
-        return [other for other in self.nodes if other is not node]
-
-    def take_down(self, node, crash=False):
-        """Stops a node, and waits until the others serve without it and keep hints for it."""
-        node.kill() if crash else node.stop()
-        self.load.nodes = self.others(node)
-        self.load.wait_for_progress()
-        servers.wait_until(lambda: self.total("ouro_hints", self.others(node)) > 0,
-                           f"hints are stored for {node.name}")
-
-    def bring_up(self, node, binary):
-        """Starts a node, and waits until it has received its hints and serves every request."""
-        others = self.others(node)
-        delivered = self.total("ouro_hints_delivered_total", others)
-        servers.start([node], binary)
-        servers.wait_until(lambda: self.total("ouro_hints_delivered_total", others) > delivered,
-                           f"hints are delivered to {node.name}")
-        self.settle(node)
-
-    def settle(self, node):
-        self.load.nodes = list(self.nodes)
-        servers.wait_until_connected(self.nodes)
-        servers.synchronize(node)
-        self.load.wait_for_progress()
-
-    def restart(self, node, binary, crash=False):
-        self.take_down(node, crash)
-        self.bring_up(node, binary)
-
-    def roll(self, binary):
-        for node in self.nodes:
-            self.restart(node, binary)
-
-    @staticmethod
-    def total(metric, nodes):
-        return sum(node.metric(metric) for node in nodes)
-
-    def new_joiner(self, name):
-        [node] = servers.new_servers(self.root, [name])
-        self.addCleanup(node.kill)
-        servers.write_joiner_config(node, self.nodes[1])
-        return node
-
-    def stage_join(self, name, binary):
-        node = self.new_joiner(name)
-        servers.start([node], binary)
-        self.nodes.append(node)
-        servers.wait_until_connected(self.nodes)
-        return node
-
-    def commit(self, through):
-        """Plans and commits with the commands of one node's version."""
-        attempts = []
-
-        def committed():  # a plan is void if the cluster changes before it is committed
-            attempts.append(through.command("cluster", "plan", "--json"))
-            if attempts[-1].returncode == 0:
-                plan = json.loads(attempts[-1].stdout)
-                self.assertGreater(plan["replicas"], 0)
-                attempts.append(
-                    through.command("cluster", "commit", "--yes", "--plan", plan["hash"]))
-            return attempts[-1].returncode == 0
-
-        servers.wait_until(committed, lambda: f"the plan is committed: {attempts[-1]}")
-
-    def finish_join(self, node):
-        def joined():
-            states = [each.call("GET", "/v1/cluster") for each in self.nodes]
-            return all(state["change"] is None and not state["staged"] for state in states)
-
-        servers.wait_until(joined,
-                           lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
-        self.assertIn(node.name, node.call("GET", "/v1/ring")["owners"])
-        self.settle(node)
-
-    def assert_raise_is_rejected(self, old):
-        """Through every node, whichever version it and the leader run."""
-        for node in self.nodes:
-            attempts = []
-
-            def decided(node=node, attempts=attempts):
-                attempts.append(node.command("cluster", "feature-level", NEW_LEVEL))
-                return attempts[-1].returncode in (0, FAILED)
-
-            servers.wait_until(decided, "the leader decides")
-            self.assertEqual(attempts[-1].returncode, FAILED, attempts[-1])
-            self.assertRegex(attempts[-1].stderr.decode(), rf"\b{old.name}\b")
-        self.assert_level(OLD_LEVEL)
-
-    def assert_level(self, level):
-        self.assertEqual({node.feature_level() for node in self.nodes}, {level})
-
-    def assert_release_exits(self, node):
-        node.launch(self.release)
-
-        def exited():
-            self.assertFalse(node.is_ready(), f"the release serves as {node.name}")
-            return not node.is_running()
-
-        servers.wait_until(exited, lambda: f"the release exits\n{node.log_tail()}")
-        self.assertEqual(node.process.returncode, FAILED, node.log_tail())
-
-    def assert_nothing_is_lost(self):
-        self.assertGreater(self.load.verify(), 200)
+class Upgrade(RollingCluster):
+    """The checks that apply to every release."""
 
     def test_the_load_notices_a_lost_write_and_an_undone_delete(self):
         self.load.stop()
@@ -173,21 +46,21 @@ class Upgrade(unittest.TestCase):
         self.restart(n2, CURRENT, crash=True)
         self.assert_raise_is_rejected(old=n3)
         # The last old node receives hints from new ones.
-        self.restart(n3, self.release)
+        self.restart(n3, self.old_binary)
         self.restart(n3, CURRENT)
-        self.assert_level(OLD_LEVEL)
+        self.assert_level(self.old_level)
 
         # An old node receives its arcs from new ones.
-        n5 = self.stage_join("n5", self.release)
+        n5 = self.stage_join("n5", self.old_binary)
         self.commit(through=n1)
         self.finish_join(n5)
         self.assert_raise_is_rejected(old=n5)
         self.restart(n5, CURRENT)
 
-        servers.raise_feature_level(self.nodes, NEW_LEVEL)
+        servers.raise_feature_level(self.nodes, self.new_level)
         self.load.wait_for_progress()
         self.roll(CURRENT)
-        self.assert_level(NEW_LEVEL)
+        self.assert_level(self.new_level)
         self.assert_nothing_is_lost()
 
     def test_scans_and_watches_continue_on_a_node_of_the_other_version(self):
@@ -214,11 +87,60 @@ class Upgrade(unittest.TestCase):
         self.roll(CURRENT)
         # The release must also read what the new build writes once no old node is left.
         self.load.wait_for_progress(20)
-        self.restart(self.nodes[0], self.release, crash=True)
+        self.restart(self.nodes[0], self.old_binary, crash=True)
         for node in self.nodes[1:]:
-            self.restart(node, self.release)
-        self.assert_level(OLD_LEVEL)
+            self.restart(node, self.old_binary)
+        self.assert_level(self.old_level)
         self.assert_nothing_is_lost()
+
+    def test_after_the_raise_the_release_exits_and_damages_nothing(self):
+        if self.new_level == self.old_level:
+            self.skipTest(f"the current build has no feature level above {self.old_level}")
+        n1, _, n3 = self.nodes
+        self.roll(CURRENT)
+        servers.raise_feature_level(self.nodes, self.new_level)
+        self.load.wait_for_progress()
+        lowered = n1.command("cluster", "feature-level", self.old_level)
+        self.assertEqual(lowered.returncode, FAILED, lowered)
+
+        self.assert_release_exits(self.new_joiner("n4"))
+        self.assertEqual(len(n1.call("GET", "/v1/cluster")["members"]), 3)
+
+        self.take_down(n3)
+        self.assert_release_exits(n3)
+        self.bring_up(n3, CURRENT)
+        self.assert_level(self.new_level)
+
+        # The directory alone must stop the release, without a peer that rejects it.
+        self.load.stop()
+        for node in self.nodes:
+            node.stop()
+        self.assert_release_exits(n1)
+        servers.start(self.nodes, CURRENT)
+        servers.wait_until_connected(self.nodes)
+        self.assert_nothing_is_lost()
+
+    def test_the_current_build_opens_the_directories_of_a_stopped_cluster(self):
+        n1, n2, n3 = self.nodes
+        self.take_down(n3)
+        self.load.stop()
+        n1.kill()
+        n2.stop()
+        servers.start(self.nodes, CURRENT)
+        servers.wait_until_connected(self.nodes)
+        self.load.nodes = list(self.nodes)
+        self.assert_level(self.old_level)
+        self.assert_nothing_is_lost()
+
+        self.load.resume()
+        self.load.wait_for_progress()
+        servers.raise_feature_level(self.nodes, self.new_level)
+        self.load.wait_for_progress()
+        self.assert_nothing_is_lost()
+
+
+class Upgrade010(Upgrade, unittest.TestCase):
+    release = V0_1_0
 
     def test_authentication_waits_for_the_level_beside_nodes_of_the_release(self):
         n1 = self.nodes[0]
@@ -235,34 +157,46 @@ class Upgrade(unittest.TestCase):
         refused = self.nodes[1].ask("PUT", "/v1/auth/users/u", '{"roles": []}')
         self.assertIn("feature level", refused.json()["detail"])
         self.restart(self.nodes[2], CURRENT)
-        servers.raise_feature_level(self.nodes, NEW_LEVEL)
+        servers.raise_feature_level(self.nodes, self.new_level)
         servers.wait_until(lambda: admin.ask("GET", "/v1/auth/users").status == 200, "the token is enrolled")
         self.assert_nothing_is_lost()
 
-    def test_after_the_raise_the_release_exits_and_damages_nothing(self):
-        n1, _, n3 = self.nodes
-        self.roll(CURRENT)
-        servers.raise_feature_level(self.nodes, NEW_LEVEL)
+
+class Upgrade020(Upgrade, unittest.TestCase):
+    release = V0_2_0
+
+    def test_a_secure_cluster_is_upgraded_with_one_node_rolled_back(self):
+        n1, n2, n3 = self.nodes
+        self.restart(n1, CURRENT)
+        self.restart(n2, CURRENT, crash=True)
+        self.restart(n1, self.old_binary)
+        self.restart(n3, CURRENT)
+        self.assert_raise_is_rejected(old=n1)
+        self.restart(n1, CURRENT)
+        servers.raise_feature_level(self.nodes, self.new_level)
         self.load.wait_for_progress()
-        lowered = n1.command("cluster", "feature-level", OLD_LEVEL)
-        self.assertEqual(lowered.returncode, FAILED, lowered)
-
-        self.assert_release_exits(self.new_joiner("n4"))
-        self.assertEqual(len(n1.call("GET", "/v1/cluster")["members"]), 3)
-
-        self.take_down(n3)
-        self.assert_release_exits(n3)
-        self.bring_up(n3, CURRENT)
-        self.assert_level(NEW_LEVEL)
-
-        # The directory alone must stop the release, without a peer that rejects it.
-        self.load.stop()
-        for node in self.nodes:
-            node.stop()
-        self.assert_release_exits(n1)
-        servers.start(self.nodes, CURRENT)
-        servers.wait_until_connected(self.nodes)
         self.assert_nothing_is_lost()
+        for node in self.nodes:
+            anonymous = node.with_token(None)
+            self.addCleanup(anonymous.disconnect)
+            self.assertEqual(anonymous.get(ACCOUNTS[0], BANK).status, 401)
+            self.assertEqual(node.metric("ouro_encryption_enabled"), 1)
+
+    def test_the_load_notices_a_partial_transaction_a_lost_one_and_a_broken_lock(self):
+        self.load.stop()
+        node = self.nodes[0]
+        transfers, _, first, second = self.load.strong_clients
+        for key, amount in ((ACCOUNTS[0], 1), (transfers.counter, -1), ("entries", -1)):
+            node.call("POST", f"/v1/kv/{BANK}/{key}?add={amount}")
+        transfers.step(node)
+        transfers.verify(node)
+        node.call("DELETE", f"/v1/leases/{BANK}/{second.lease}")  # it may have a place in the queue
+        first.mutex.holder, first.mutex.token = second.index, "f" * 16
+        first.step(node)
+        self.assertEqual(node.ask("GET", LOCK).status, 404)
+        for violation in ("the sum is not 0", "transfers are stored", "the balances", "holds the lock too",
+                          "is not above", "fenced writes are stored"):
+            self.assertIn(violation, "\n".join(self.load.violations))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,54 @@
+"""Private copies of a release's golden cluster."""
+import re
+import shutil
+
+import servers
+
+NAMES = ["n1", "n2", "n3"]
+WRITTEN_AT = 1_735_689_600  # 2025-01-01, by the clocks of the nodes that wrote it
+
+
+def copy_golden(release, add_cleanup):
+    """A private copy: git does not keep the permissions that a node requires."""
+    root = shutil.copytree(release.cluster, servers.temporary_directory(add_cleanup) / "cluster")
+    for path in (root, *root.rglob("*")):
+        path.chmod(0o700 if path.is_dir() else 0o600)
+    return root
+
+
+def golden_servers(release, add_cleanup):
+    """The stopped nodes of a private copy, on free ports."""
+    nodes = servers.new_servers(copy_golden(release, add_cleanup), NAMES)
+    shift = nodes[0].port - release.expected["first_port"]
+    for node in nodes:
+        add_cleanup(node.kill)
+        config = node.config.read_text().replace("127.0.0.1", node.host)
+        config = re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config)
+        node.config.write_text((renew_certificate(node) if release.has_security else "") + config)
+    return nodes
+
+
+def renew_certificate(node):
+    """Issues a certificate for the node's new address from the golden CA.
+
+    Returns the settings that keep the golden one towards peers, whose metadata has its key.
+    """
+    shutil.copytree(node.root / "security" / "nodes" / node.name, node.root / f"{node.name}-peer")
+    servers.secure([node], servers.CURRENT)
+    return f'peer_cert_file = "{node.name}-peer/node.crt"\npeer_key_file = "{node.name}-peer/node.key"\n'
+
+
+def follow_watch(node, bucket, cursor, count):
+    """The last event of each key after a cursor, once there are `count` keys."""
+    events = {}
+
+    def poll():
+        nonlocal cursor
+        changes = node.call("GET", f"/v1/watch/{bucket}?feed=longpoll&timeout=5000&since={cursor}")
+        assert not changes["resync"], changes
+        events.update((event["key"], event["event"]) for event in changes["events"])
+        cursor = changes["cursor"]
+        return len(events) >= count
+
+    servers.wait_until(poll, lambda: f"the watch yields {count} keys: {events}")
+    return events

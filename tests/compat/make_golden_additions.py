@@ -1,0 +1,185 @@
+"""The parts of a golden cluster that 0.1.0 lacks: access control, strong buckets and backups."""
+import json
+import shutil
+
+import servers
+from servers import output_of
+from stored_values import bytes_of, escape, read_values
+
+# The time of a shard stands still while it has no leader, so a stored lease never runs out.
+LONGEST_LEASE = 86_400
+CENTURY = 100 * 365 * 86_400
+
+ROLES = {
+    "tenant": [{"bucket": "plain", "prefix": "log/", "verbs": ["read", "list"]},
+               {"bucket": "plain", "prefix_base64": "dGFibGUvAP8=", "verbs": ["read"]}],
+    "worker": [{"bucket": "jobs", "verbs": ["read", "write", "lock"]}, {"verbs": ["metrics"]}],
+}
+USERS = {"shop": {"roles": ["tenant"], "rate_limit": 500}, "worker": {"roles": ["worker", "monitor"]},
+         "former": {"roles": ["tenant"]}}
+TOKENS = {"permanent": {"user": "shop"}, "long": {"user": "shop", "ttl": CENTURY},
+          "expired": {"user": "shop", "ttl": 3600}, "revoked": {"user": "shop"},
+          "of_deleted_user": {"user": "former"}, "worker": {"user": "worker"}}
+
+# Every setting that 0.1.0 lacks. Some exclude each other, so there are two files.
+CONFIGS = {
+    "secure": """\
+security_dir = "security/nodes/n1"
+auth = "permissive"
+admin_token_file = "security/admin.token.digest"
+auth_max_staleness_seconds = 30
+audit_dir = "/var/log/ouro"
+audit_max_mib = 64
+audit_buckets = ["bank"]
+audit_key_names = true
+encryption_key_file = "security/master.key"
+http_tls = "optional"
+peer_tls = "optional"
+tls_cert_file = "security/nodes/n2/node.crt"
+tls_key_file = "security/nodes/n2/node.key"
+client_ca_file = "security/ca.crt"
+peer_ca_file = "security/ca.crt"
+peer_san = "ouro://node/*"
+peer_cert_file = "security/nodes/n3/node.crt"
+peer_key_file = "security/nodes/n3/node.key"
+trace_endpoint = "https://127.0.0.1:61779"
+trace_ca_file = "security/ca.crt"
+require_all_founders = true
+""",
+    "founder": """\
+name = "n1"
+join = ["127.0.0.1:61771", "127.0.0.1:61773", "127.0.0.1:61775"]
+bootstrap_expect = 3
+encryption_key_command = "print-master-key"
+query_plus_literal = true
+background_priority = "recovery"
+""",
+}
+
+# bucket, key: value, or None if the key is deleted
+STRONG_VALUES = {}
+
+
+def write_access(server, certificate_days, clock):
+    for name, grants in ROLES.items():
+        server.call("PUT", f"/v1/auth/roles/{name}", {"grants": grants})
+    for name, user in USERS.items():
+        server.call("PUT", f"/v1/auth/users/{name}", user)
+    tokens = {name: server.call("POST", "/v1/auth/tokens", request) for name, request in TOKENS.items()}
+    server.call("DELETE", f"/v1/auth/tokens/{tokens['revoked']['id']}")
+    server.call("DELETE", "/v1/auth/users/former")
+    output_of(servers.run(server.binary, "security", "client", "shop", "--days", certificate_days,
+                          "--dir", server.root / "security", **clock))
+    return {"tokens": {name: token["token"] for name, token in tokens.items()},
+            "roles": [server.call("GET", f"/v1/auth/roles/{name}") for name in ROLES],
+            "users": [server.call("GET", f"/v1/auth/users/{name}") for name in ("shop", "worker")]}
+
+
+def rotate_master_key(nodes):
+    """The rewrite under a new key also flushes every database."""
+    key = nodes[0].root / "security" / "master.key"
+    output_of(servers.run(nodes[0].binary, "encryption", "keygen", key, "--rotate"))
+    for node in nodes:
+        servers.synchronize(node)
+        shutil.copy(key, key.parent / "nodes" / node.name)
+    output_of(nodes[0].command("encryption", "rewrite"))
+
+
+def put(server, bucket, key, value, **headers):
+    response = server.put(escape(key), value, bucket=bucket, **headers)
+    assert response.status < 300, (bucket, key, response)
+    STRONG_VALUES[bucket, key] = value
+
+
+def delete(server, bucket, key):
+    assert server.delete(key, bucket).status == 204
+    STRONG_VALUES[bucket, key] = None
+
+
+def write_every_strong_kind(server, place, ttl):
+    """One key of each kind. Returns a transaction over several shards, as a client would retry it."""
+    put(server, "bank", f"{place}/text", "olá".encode(), content_type="text/plain; charset=utf-8")
+    put(server, "bank", f"{place}/empty", b"")
+    put(server, "bank", place.encode() + b"/\x00\xff key", bytes(range(256)))
+    put(server, "bank", f"{place}/meta", b"{}", content_type="application/json", Ouro_Meta_Author="Ana")
+    put(server, "bank", f"{place}/long-ttl", b"stays", Ouro_TTL=str(ttl))
+    put(server, "bank", f"{place}/deleted", b"goes")
+    delete(server, "bank", f"{place}/deleted")
+    amounts = {f"{place}/account{number}": amount for number, amount in enumerate((-15, 1, 2, 3, 4, 5))}
+    request = {"body": json.dumps({"then": [{"op": "add", "key": key, "by": by} for key, by in amounts.items()]}),
+               "headers": {"Idempotency-Key": place}}
+    response = server.ask("POST", "/v1/txn/bank", **request)
+    assert response.status == 200, response
+    STRONG_VALUES.update({("bank", key): str(amount).encode() for key, amount in amounts.items()})
+    return {"request": request, "response": response.json()}
+
+
+def write_lock_queue(server, client):
+    """A holder and a waiter of one lock, each with a leased key."""
+    queue = {}
+    for role, status in (("holder", 200), ("waiter", 202)):
+        lease = client.ask("POST", "/v1/leases/jobs", json.dumps({"ttl": LONGEST_LEASE})).json()["lease"]
+        response = client.ask("POST", "/v1/locks/jobs/nightly", json.dumps({"lease": lease, "wait": 1}))
+        assert response.status == status, response
+        put(server, "jobs", role, b"leased", Ouro_Lease=lease)
+        queue[role] = {"lease": lease, "token": response.json()["token"]}
+    return queue
+
+
+def write_strong_tables(nodes, ttl, worker_token):
+    """What is to be in SSTables. Returns what the clients of `bank` and `jobs` hold across the upgrade."""
+    server = nodes[0]
+    server.call("PUT", "/v1/buckets/bank", {"conflict": "strong", "shards": 4, "watch": True})
+    server.call("PUT", "/v1/buckets/jobs", {"conflict": "strong", "shards": 2})
+    for bucket in ("bank", "jobs"):
+        servers.wait_until_available(nodes, bucket)
+    transaction = write_every_strong_kind(server, "table", ttl)
+    queue = write_lock_queue(server, server.with_token(worker_token))
+    put(server, "jobs", "revised", b"in an SSTable")
+    for amount in (50, -8):
+        server.call("POST", f"/v1/kv/jobs/counter?add={amount}")
+    STRONG_VALUES["jobs", "counter"] = b"42"
+    return {"table_transaction": transaction, "lock": queue}
+
+
+def write_strong_log(server, ttl):
+    """What is to be in the log."""
+    transaction = write_every_strong_kind(server, "log", ttl)
+    put(server, "jobs", "revised", b"in the log")
+    page = server.call("GET", "/v1/kv/bank?limit=4")
+    return {"log_transaction": transaction, "strong_page": {"items": len(page["items"]), "cursor": page["cursor"]}}
+
+
+def write_without_a_replica(nodes):
+    """Changes that the stopped node must receive from the shards' logs. Returns the final state."""
+    server = nodes[0]
+    for bucket in ("bank", "jobs"):
+        servers.wait_until_available(nodes, bucket)
+    cursor = server.call("GET", "/v1/watch/bank?feed=longpoll&since=now&timeout=1000")["cursor"]
+    for number in range(4):
+        put(server, "bank", f"missed{number}", b"on two replicas")
+    delete(server, "bank", "table/empty")
+    return {"strong_watch_cursor": cursor, "strong_keys": record_strong_keys(server)}
+
+
+def record_strong_keys(server):
+    """What the node returns for every key, after checking it against what was written."""
+    records = []
+    for (bucket, key), written in STRONG_VALUES.items():
+        values = read_values(server, bucket, escape(key))
+        assert list(map(bytes_of, values)) == ([] if written is None else [written]), (bucket, key, values)
+        records.append({"bucket": bucket, "key": escape(key), "values": values})
+    return records
+
+
+def write_older_backup(server, output, clock):
+    """A backup with a chunk that no later one uses, for a prune to delete."""
+    assert server.put("replaced", b"only in the older backup", bucket="plain").status == 201
+    output_of(server.command("backup", "create", output / "backups", "--allow-unencrypted", **clock))
+
+
+def write_backups(server, output, clock):
+    output_of(server.command("backup", "create", output / "backups", "--allow-unencrypted", **clock))
+    key = output / "backup.key"
+    output_of(servers.run(server.binary, "encryption", "keygen", key))
+    output_of(server.command("backup", "create", output / "encrypted-backups", "--key-file", key, **clock))

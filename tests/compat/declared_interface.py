@@ -7,7 +7,8 @@ import servers
 
 METHODS = ("get", "head", "put", "post", "delete")
 # Labels whose values are a fixed vocabulary that alerts and dashboards select by.
-ENUM_LABELS = ("db", "op", "outcome", "reason", "stage", "state")
+ENUM_LABELS = ("cause", "certificate", "code", "db", "direction", "limit", "log", "mode", "op", "outcome", "port",
+               "reason", "stage", "state")
 
 
 class OpenApi:
@@ -111,10 +112,10 @@ def command_facts(fish_completion):
     return facts
 
 
-def setting_facts(binary, values):
-    """Settings, and the variables that set them. `values` has a valid value for each setting."""
+def setting_facts(binary, values, directory):
+    """Settings, and the variables that set those in `values`, whose paths are relative to `directory`."""
     variables = {f"OURO_{name.upper()}": value for name, value in values.items()}
-    shown = servers.run(binary, "config", "show", "--json", **variables)
+    shown = servers.run(binary, "config", "show", "--json", cwd=directory, **variables)
     assert shown.returncode == 0, shown
     facts = set()
     for setting in json.loads(shown.stdout)["settings"]:

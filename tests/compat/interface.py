@@ -3,15 +3,18 @@
 
 usage: tests/compat/interface.py BINARY SOURCES > tests/golden/interface-VERSION.txt
 """
-import json
+import concurrent.futures
+import contextlib
 import os
 import pathlib
 import sys
-import tempfile
 
 import servers
 from declared_interface import command_facts, setting_facts, source_error_facts
+from golden_cluster import copy_golden
 from observed_interface import UNPROVOKED_ERRORS, Observer
+from observed_secure_interface import SecureObserver
+from releases import RELEASES
 
 RECORDING_RUNS = 4
 SETTLING_SECONDS = 10
@@ -19,18 +22,24 @@ SETTLING_SECONDS = 10
 
 def collect(binary, sources, is_complete, settling_seconds=0):
     """The facts of a binary by stage; see Observer for the last two parameters."""
-    golden = servers.ROOT / "tests" / "golden" / "cluster-0.1.0" / "expected.json"
-    values = json.loads(golden.read_text())["joiner_settings"]
     declared = (command_facts(servers.run(binary, "completion", "fish").stdout.decode())
-                | setting_facts(binary, values) | source_error_facts(sources, UNPROVOKED_ERRORS))
-    with tempfile.TemporaryDirectory(prefix="ouro-interface-") as root:
-        nodes = servers.new_servers(root, ["n1", "n2", "n3"])
-        try:
-            observer = Observer(binary, nodes, is_complete, settling_seconds)
-            return {"declared": declared, **observer.observe()}
-        finally:
+                | source_error_facts(sources, UNPROVOKED_ERRORS))
+    for release in RELEASES:
+        with contextlib.ExitStack() as stack:
+            root = copy_golden(release, stack.callback)
+            declared.update(*(setting_facts(binary, values, root) for values in release.settings.values()))
+
+    def observe(scenario):
+        with contextlib.ExitStack() as stack:
+            nodes = servers.new_servers(servers.temporary_directory(stack.callback), ["n1", "n2", "n3"])
             for node in nodes:
-                node.kill()
+                stack.callback(node.kill)
+            return scenario(binary, nodes, is_complete, settling_seconds).observe()
+
+    # Both scenarios spend most of their time waiting.
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        plain, secure = pool.map(observe, (Observer, SecureObserver))
+    return {"declared": declared, **plain, **secure}
 
 
 def parse(text):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Everything in release 0.1.0's interface is still there. Additions pass and removals fail.
+"""Everything in each release's interface is still there. Additions pass and removals fail.
 
-The list is tests/golden/interface-0.1.0.txt, as interface.py printed it for that release.
+The lists are tests/golden/interface-VERSION.txt, as interface.py printed them for the releases.
 """
 import copy
 import time
@@ -11,9 +11,10 @@ import interface
 import servers
 from declared_interface import command_facts, metric_facts, openapi_facts
 from observed_interface import field_facts
+from releases import GOLDEN, RELEASES
 
-RELEASED = interface.parse(
-    (servers.ROOT / "tests" / "golden" / "interface-0.1.0.txt").read_text())
+RELEASED = {release.version: interface.parse((GOLDEN / f"interface-{release.version}.txt").read_text())
+            for release in RELEASES}
 SAMPLING_SECONDS = 60
 
 
@@ -23,11 +24,14 @@ class Interface(unittest.TestCase):
 
         def is_complete(stage, facts):
             deadline = deadlines.setdefault(stage, time.monotonic() + SAMPLING_SECONDS)
-            return RELEASED[stage] <= facts or time.monotonic() > deadline
+            return (all(stages.get(stage, set()) <= facts for stages in RELEASED.values())
+                    or time.monotonic() > deadline)
 
         current = interface.collect(servers.CURRENT, servers.ROOT, is_complete)
-        if removed := interface.removed(RELEASED, current):
-            self.fail("removed since 0.1.0:\n" + "\n".join(removed))
+        for version, released in RELEASED.items():
+            with self.subTest(release=version):
+                if removed := interface.removed(released, current):
+                    self.fail(f"removed since {version}:\n" + "\n".join(removed))
 
 
 class Comparison(unittest.TestCase):

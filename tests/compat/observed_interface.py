@@ -3,6 +3,7 @@
 The OpenAPI document leaves most administrative responses open, so their fields are observed.
 """
 import json
+import re
 import shlex
 import signal
 import socket
@@ -14,9 +15,9 @@ from declared_interface import metric_facts, openapi_facts
 # Errors that take a failing disk, overload, a race or a special build. They are looked up in the
 # sources; the unit tests of the API provoke them.
 UNPROVOKED_ERRORS = (
-    "batch_full", "busy", "dashboard_disabled", "exists", "internal", "no_leader", "no_space",
-    "outcome_unknown", "overloaded", "request_timeout", "stale_epoch", "storage",
-    "timeout", "too_many_streams")
+    "auth_unavailable", "batch_full", "busy", "dashboard_disabled", "exists", "internal", "key_busy",
+    "no_leader", "no_space", "outcome_unknown", "overloaded", "request_timeout", "stale_epoch", "storage",
+    "timeout", "too_many", "too_many_streams")
 
 DOCUMENTS = (
     "/", "/livez", "/readyz", "/startupz", "/v1/anti-entropy?arcs=all", "/v1/arcs", "/v1/buckets",
@@ -111,13 +112,17 @@ class Observer:
         self.binary, self.nodes, self.is_complete = binary, nodes, is_complete
         self.node, self.stages = nodes[0], {}
         self.facts, self.settling_seconds = set(), settling_seconds
+        self.aliases = {}  # values that differ between runs, by the placeholder that facts have instead
 
     def observe(self):
         """Returns the facts by stage."""
         servers.write_founder_configs(self.nodes, "slow_request_ms = 1\n")
         servers.start(self.nodes, self.binary)
         servers.wait_until_connected(self.nodes)
-        for stage in (self.healthy, self.node_down, self.changing, self.offline):
+        return self.run_stages(self.healthy, self.node_down, self.changing, self.offline)
+
+    def run_stages(self, *stages):
+        for stage in stages:
             self.facts = self.stages[stage.__name__] = set()
             stage()
         return self.stages
@@ -132,35 +137,41 @@ class Observer:
                 return
             time.sleep(1)
 
+    def expand(self, text):
+        return re.sub(r"\w+", lambda word: self.aliases.get(word[0], word[0]), text)
+
     def request(self, method, target, document=None):
-        body = None if document is None else json.dumps(document)
-        response = self.node.ask(method, target, body, {"Accept": "application/json"})
-        if response.status > 300:
+        body = None if document is None else self.expand(json.dumps(document))
+        response = self.node.ask(method, self.expand(target), body, {"Accept": "application/json"})
+        if response.status > 300 or not response.body:
             return None
         self.facts.update(field_facts(f"{method} {target.partition('?')[0]}", response.json()))
         return response.json()
 
     def error(self, name, method, target, body=None, headers=None):
         connection = self.node.clone()
-        response = connection.ask(method, target, body, headers)
+        response = connection.ask(method, self.expand(target), body and self.expand(body), headers)
         connection.disconnect()
         if response.status >= 400:
             self.facts.add(f"error {response.status} {response.json()['code']} for {name}")
             self.facts.update(field_facts("problem", response.json()))
 
-    def command(self, line, online=True, exit_code=True):
-        process = servers.run(self.binary, *shlex.split(line), cwd=self.node.root,
-                              **({"OURO_NODE": self.node.address} if online else {}))
+    def command(self, line, online=True, exit_code=True, stdin=b""):
+        environment = {"OURO_NODE": self.node.address, **self.node.credentials} if online else {}
+        process = servers.run(self.binary, *shlex.split(self.expand(line)), cwd=self.node.root, stdin=stdin,
+                              **environment)
         if exit_code:
             self.facts.add(f"exit {process.returncode} for ouro {line}")
         return process.stdout.decode()
 
     def json_command(self, line, **options):
-        text = self.command(line, exit_code=False, **options).strip()
+        """Returns the last document."""
+        text, document = self.command(line, exit_code=False, **options).strip(), None
         while text:  # one document, or one per line
             document, end = json.JSONDecoder().raw_decode(text)
             self.facts.update(field_facts(f"ouro {line}", document))
             text = text[end:].lstrip()
+        return document
 
     def generate_load(self):
         """Fills the lists of slow requests and hot keys, and of hints while a node is down."""
@@ -223,6 +234,7 @@ class Observer:
         for subject in ("hints", "anti-entropy"):
             self.request("POST", f"/v1/{subject}/resume", {})
         self.request("POST", "/v1/anti-entropy/run", {"arc": 1})
+        self.command("node compact n1", exit_code=False)  # so that the last stage finds SSTables
 
         cursor = self.node.call("GET", "/v1/kv/b?limit=1")["cursor"]
         self.error("cursor of another bucket", "GET", f"/v1/kv/watched?cursor={cursor}")

@@ -3,6 +3,6 @@ sim = declare_dependency(
     'clock.cpp', 'crash_image.cpp', 'disk.cpp', 'file_system.cpp', 'file_system_control.cpp',
     'machine.cpp', 'nemesis.cpp', 'network.cpp', 'network_faults.cpp', 'scheduler.cpp',
     'sim_frame.cpp', 'sim_introduction.cpp', 'sim_lane.cpp', 'sim_peers.cpp', 'sim_server.cpp',
-    'sim_world.cpp', 'clock_faults.cpp',
+    'sim_world.cpp', 'clock_faults.cpp', 'run.cpp',
     dependencies: runtime),
   dependencies: runtime)

@@ -5,12 +5,14 @@
 #include "runtime/coroutine.hpp"
 #include "sim/scheduler.hpp"
 
-#include <exception>
 #include <memory>
 #include <optional>
 #include <utility>
 
 namespace ouro::sim {
+
+/// Starts `task` in `life`. An exception that escapes it stops the process.
+void spawn(Scheduler& scheduler, Life life, Task<void> task);
 
 /// Keeps the task's result where its starter can find it.
 template <class T>
@@ -22,8 +24,7 @@ Task<void> run_into(std::shared_ptr<std::optional<T>> result, Task<T> task) {
 template <class T>
 std::shared_ptr<const std::optional<T>> start(Scheduler& scheduler, Life life, Task<T> task) {
   const auto result = std::make_shared<std::optional<T>>();
-  asio::co_spawn(scheduler.executor(life), run_into(result, std::move(task)),
-                 [](std::exception_ptr escaped) { check(escaped == nullptr); });
+  spawn(scheduler, life, run_into(result, std::move(task)));
   return result;
 }
 
@@ -37,13 +38,6 @@ std::optional<T> run(Scheduler& scheduler, Life life, Task<T> task, Duration lim
 }
 
 /// The same for a task without a result: whether it ended.
-inline bool run(Scheduler& scheduler, Life life, Task<void> task, Duration limit) {
-  const auto ended = std::make_shared<bool>(false);
-  asio::co_spawn(scheduler.executor(life), std::move(task), [ended](std::exception_ptr escaped) {
-    check(escaped == nullptr);
-    *ended = true;
-  });
-  return scheduler.run_until([&ended] { return *ended; }, limit);
-}
+bool run(Scheduler& scheduler, Life life, Task<void> task, Duration limit);
 
 }  // namespace ouro::sim

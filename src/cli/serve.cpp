@@ -26,6 +26,7 @@
 #include "node/node.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <fmt/format.h>
@@ -380,8 +381,8 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   Run* running = nullptr;
   const auto must_end = [&running, &world](Error why) {
     if (why.code != ErrorCode::closed || running == nullptr) leave(std::move(why));
-    asio::post(world.loop(0).executor(),
-               [&running, why = std::move(why.message)] { running->leave_cluster(why); });
+    post_to(world.loop(0).executor(),
+            [&running, why = std::move(why.message)] { running->leave_cluster(why); });
   };
   node::NodeConfig told = node_config(config);
   told.spans = &spans;

@@ -156,6 +156,7 @@ kv_sources = files(
   'backup/range_walk.cpp',
   'scan/resume_position.cpp',
   'coordinator/pending_write.cpp',
+  'flow/when_all.cpp',
 )
 
 kv = declare_dependency(

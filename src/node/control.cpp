@@ -5,6 +5,7 @@
 #include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
 #include "runtime/not_served.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <spdlog/spdlog.h>
@@ -356,7 +357,7 @@ void Control::set_addresses() {
   parts_.world.control().peers().set_addresses(peers);
   for (std::size_t i = 0; i < parts_.world.loop_count(); ++i) {
     Loop& loop = parts_.world.loop(i);
-    asio::post(loop.executor(), [&loop, peers] { loop.peers().set_addresses(peers); });
+    post_to(loop.executor(), [&loop, peers] { loop.peers().set_addresses(peers); });
   }
 }
 

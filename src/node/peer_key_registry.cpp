@@ -1,8 +1,7 @@
 #include "node/peer_key_registry.hpp"
 
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -35,7 +34,7 @@ void PeerKeyRegistry::distribute() {
   world_.control().peers().set_keys(distributed_);
   for (std::size_t i = 0; i < world_.loop_count(); ++i) {
     Loop& loop = world_.loop(i);
-    asio::post(loop.executor(), [&loop, copy = distributed_] { loop.peers().set_keys(copy); });
+    post_to(loop.executor(), [&loop, copy = distributed_] { loop.peers().set_keys(copy); });
   }
 }
 

@@ -3,6 +3,7 @@
 #include "base/coding.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "security/token.hpp"
 
@@ -33,7 +34,7 @@ AccessKeeper::AccessKeeper(Parts parts)
       store_timer_(clock_.make_timer()),
       nursery_(parts_.loop.executor(), clock_) {
   parts_.control.on_request([executor = parts_.loop.executor(), timer = std::weak_ptr(timer_)] {
-    asio::post(executor, [timer] {
+    post_to(executor, [timer] {
       if (const auto alive = timer.lock()) alive->wake();
     });
   });

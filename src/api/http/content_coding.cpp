@@ -5,14 +5,13 @@
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
 
-#include <boost/asio/post.hpp>
-
 #include <zlib.h>
 #include <zstd.h>
 
 #include <algorithm>
 #include <memory>
 #include "api/http/negotiation.hpp"
+#include "runtime/post.hpp"
 
 namespace ouro::api {
 namespace {
@@ -144,7 +143,7 @@ Task<Outcome> run_all(std::unique_ptr<Stream> stream, SharedBytes bytes, std::st
     if (out.size() > size_max) co_return Outcome::too_large;
     if (progress == Progress::done) co_return Outcome::done;
     const asio::any_io_executor executor = co_await asio::this_coro::executor;
-    co_await asio::post(executor, asio::use_awaitable);
+    co_await yield_to(executor);
   }
 }
 

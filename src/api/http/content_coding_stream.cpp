@@ -2,8 +2,7 @@
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <zlib.h>
 #include <zstd.h>
@@ -103,7 +102,7 @@ class PackedSource final : public HttpBodySource {
       rest.remove_prefix(std::min(stream_step, rest.size()));
       if (rest.empty()) break;
       const asio::any_io_executor executor = co_await asio::this_coro::executor;
-      co_await asio::post(executor, asio::use_awaitable);
+      co_await yield_to(executor);
     }
     SharedBytes packed(std::move(out));
     co_return unsent_.count(std::move(packed));

@@ -4,8 +4,7 @@
 #include "base/base64.hpp"
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <openssl/evp.h>
 
@@ -39,7 +38,7 @@ Task<std::string> hash(const EVP_MD* algorithm, SharedBytes bytes) {
     rest.remove_prefix(part.size());
     if (!rest.empty()) {
       const asio::any_io_executor executor = co_await asio::this_coro::executor;
-      co_await asio::post(executor, asio::use_awaitable);
+      co_await yield_to(executor);
     }
   }
   unsigned char digest[EVP_MAX_MD_SIZE];

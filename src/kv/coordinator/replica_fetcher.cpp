@@ -2,8 +2,7 @@
 
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -91,7 +90,7 @@ void ReplicaFetcher::start(NodeId node, Fetch fetch, OpenSpan span) {
 }
 
 Task<void> ReplicaFetcher::send(Collaborators with, NodeId node, std::shared_ptr<Bundle> open) {
-  co_await asio::post(with.loop.executor(), asio::use_awaitable);
+  co_await yield_to(with.loop.executor());
   std::vector<PendingFetch> fetches = std::move(open->fetches);
   open.reset();  // the only owner: later fetches start a new bundle
   Task<void> sending = fetches.size() == 1

@@ -9,8 +9,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -119,7 +118,7 @@ void WritePipeline::on_alarm(const WritePtr& write, Instant now) {
 /// The flush runs after all that the loop has ready now.
 void WritePipeline::schedule_flush() {
   if (std::exchange(flush_scheduled_, true)) return;
-  asio::post(with_.loop.executor(), [this, alive = std::weak_ptr(alive_)] {
+  post_to(with_.loop.executor(), [this, alive = std::weak_ptr(alive_)] {
     if (!alive.expired()) flush();
   });
 }
@@ -344,7 +343,7 @@ void WritePipeline::commit(writing::Group group) {
   // has ended the span here, and the rest is plain data.
   auto progress = [this, state, alive = std::weak_ptr(alive_),
                    here = with_.loop.executor()](std::vector<WriteProgress> reports) {
-    asio::post(here, [this, state, alive, heard = std::move(reports)]() mutable {
+    post_to(here, [this, state, alive, heard = std::move(reports)]() mutable {
       if (!alive.expired()) on_progress(*state, std::move(heard));
     });
   };

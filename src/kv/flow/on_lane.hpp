@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "kv/flow/patience.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <memory>
@@ -17,11 +18,9 @@ namespace ouro::kv {
 /// run: it is destroyed unrun, with the waiting coroutine, when the lane is.
 template <class T, class Work>
 Task<Result<T>> on_lane(Lane& lane, Work work) {
-  auto start = [&lane, &work](Reply<Result<T>> reply) {
+  return await_reply<Result<T>>([&lane, work = std::move(work)](Reply<Result<T>> reply) mutable {
     lane.post([work = std::move(work), reply = std::move(reply)]() mutable { reply(work()); });
-  };
-  auto waiting = await_reply<Result<T>>(start);
-  co_return co_await std::move(waiting);
+  });
 }
 
 inline Error disk_too_late() {
@@ -51,7 +50,7 @@ Task<Result<T>> on_lane(Lane& lane, Line& line, Patience patience, Work work) {
   const asio::any_io_executor executor = co_await asio::this_coro::executor;
   lane.post([told, executor, in_time = std::move(in_time)]() mutable {
     // The inbox is let go of on its own loop.
-    asio::post(executor, [told = std::move(told), result = in_time()]() mutable {
+    post_to(executor, [told = std::move(told), result = in_time()]() mutable {
       told->send(std::move(result));
     });
   });

@@ -1,8 +1,7 @@
 #include "kv/flow/value_throttle.hpp"
 
 #include "runtime/coroutine.hpp"
-
-#include <boost/asio/post.hpp>
+#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -22,7 +21,7 @@ Task<ByteSemaphore::Permit> wait_for_permit(const ByteSemaphore& budget, Clock& 
   const asio::any_io_executor executor = co_await asio::this_coro::executor;
   const std::shared_ptr<Timer> timer = clock.make_timer();
   auto wake = [weak = std::weak_ptr(timer), executor] {
-    asio::post(executor, [weak] {
+    post_to(executor, [weak] {
       if (const std::shared_ptr<Timer> waiting = weak.lock()) waiting->wake();
     });
   };

@@ -5,6 +5,7 @@
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -63,7 +64,7 @@ Status HomeCommitter::submit(Changes changes, engine::Durability durability,
       std::make_shared<Commit>(Commit{std::move(changes), durability, std::move(done)});
   // Runs on the commit lane. The reference is moved on, so that the home loop releases the last.
   auto acknowledged = [this, executor, held = commit](Result<engine::Sequence> result) mutable {
-    asio::post(executor, [this, own = std::move(held), outcome = std::move(result)] {
+    post_to(executor, [this, own = std::move(held), outcome = std::move(result)] {
       acknowledge(*own, outcome);
     });
   };

@@ -1,5 +1,6 @@
 #include "node/strong/strong_loops.hpp"
 
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/factory.hpp"
 #include "strong/routing/shard_admin.hpp"
@@ -77,7 +78,7 @@ strong::Admin& StrongLoops::admin(std::size_t loop) { return loops_.at(loop)->ad
 
 void StrongLoops::on_each_host(const std::function<void(strong::Host&)>& action) {
   for (const auto& host : hosts_)
-    asio::post(host->loop().executor(), [action, target = host.get()] { action(*target); });
+    post_to(host->loop().executor(), [action, target = host.get()] { action(*target); });
 }
 
 void StrongLoops::attach(const strong::HostStorage& storage) {

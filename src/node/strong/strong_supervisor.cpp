@@ -4,6 +4,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
+#include "runtime/post.hpp"
 #include "strong/host/host_context.hpp"
 
 #include <spdlog/spdlog.h>
@@ -27,11 +28,10 @@ constexpr cluster::Era eras_after_backup = 1024;
 StrongSupervisor::StrongSupervisor(Parts parts)
     : parts_(parts),
       directory_(parts.config.directory + "/strong"),
-      loops_(
-          {parts.world, parts.metadata, parts.administration, parts.self, *parts.storage.read_lanes,
-           plan_strong_memory(parts.config.memory_bytes).logs,
-           [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
-           [this] { asio::post(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
+      loops_({parts.world, parts.metadata, parts.administration, parts.self,
+              *parts.storage.read_lanes, plan_strong_memory(parts.config.memory_bytes).logs,
+              [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
+              [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
       timer_(parts.world.control().clock().make_timer()),
       nursery_(parts.world.control().executor(), parts.world.control().clock()) {
   parts_.storage.strong_database = [this] { return database_.db(); };

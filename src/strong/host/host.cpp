@@ -1,6 +1,7 @@
 #include "strong/host/host.hpp"
 
 #include "engine/maintenance.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/leader_term.hpp"
 #include "strong/host/shard_sizes.hpp"
@@ -148,7 +149,7 @@ void Host::look_at_disk() {
 void Host::request_turn(ShardId id) {
   due_.insert(id);
   if (std::exchange(turn_posted_, true)) return;
-  asio::post(loop().executor(), [this] {
+  post_to(loop().executor(), [this] {
     turn_posted_ = false;
     turn();
   });
@@ -183,7 +184,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   const std::size_t bytes = batch.size();
   auto done = [this, executor = loop().executor()](const Result<engine::Sequence>& written) {
     const Status outcome = written ? Status() : Status(written.error());
-    asio::post(executor, [this, outcome] { finish_write(outcome); });
+    post_to(executor, [this, outcome] { finish_write(outcome); });
   };
   const auto durability = must_sync ? engine::Durability::disk : engine::Durability::os;
   const Status queued = context_.db().commit(std::move(batch), durability, std::move(done));

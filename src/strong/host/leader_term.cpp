@@ -1,6 +1,7 @@
 #include "strong/host/leader_term.hpp"
 
 #include "cluster/administration.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -128,7 +129,7 @@ void LeaderTerm::offload(Job job, UniqueFunction<void()> done) {
   host_.parts.read_lane.post([job = std::move(job), term = weak_from_this(), id,
                               executor = host_.parts.loop.executor()]() mutable {
     job();
-    asio::post(executor, [term = std::move(term), id] {
+    post_to(executor, [term = std::move(term), id] {
       if (const std::shared_ptr<LeaderTerm> alive = term.lock()) alive->finish_job(id);
     });
   });

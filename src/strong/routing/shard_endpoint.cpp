@@ -1,5 +1,6 @@
 #include "strong/routing/shard_endpoint.hpp"
 
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <map>
@@ -54,7 +55,7 @@ void ShardEndpoint::deliver(NodeId from, PacketBundle bundle) {
     if (index == parts_.index)
       host->deliver(from, std::move(part));
     else
-      asio::post(host->loop().executor(), [host, from, packets = std::move(part)]() mutable {
+      post_to(host->loop().executor(), [host, from, packets = std::move(part)]() mutable {
         host->deliver(from, std::move(packets));
       });
   }

@@ -1,6 +1,7 @@
 #include "api/monitoring/events/event_hub.hpp"
 
 #include "api/monitoring/events/events_json.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -69,7 +70,7 @@ void EventHub::send(const Client& client, const std::vector<Event>& events) {
   // A loop that is so far behind is told later that it lost something.
   if (!queue || queue->on_its_way >= EventQueue::count_max) return;
   ++queue->on_its_way;
-  asio::post(*client.executor, [queue = std::move(queue), events] {
+  post_to(*client.executor, [queue = std::move(queue), events] {
     const std::size_t behind = queue->on_its_way--;
     if (behind >= EventQueue::count_max) queue->lose();
     for (const Event& event : events) queue->push(event);

@@ -1,5 +1,6 @@
 // Reads cuts of strong buckets as records, and restores records with transactions.
 #include "api/backup/record_transfer.hpp"
+#include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -102,6 +102,15 @@ Json shard_json(const strong::ShardStatus& status, const cluster::View& view) {
 
 }  // namespace
 
+kv::FoundValue found_value(strong::Value value, WallTime now) {
+  return {std::move(value.bytes),
+          std::move(value.content_type),
+          strong::format_revision(value.etag),
+          value.modified,
+          value.ttl_ms == 0 ? 0 : now + value.ttl_ms * 1000,
+          std::move(value.meta)};
+}
+
 std::string txn_result_json(const strong::TxnResult& result) {
   std::string out = result.succeeded ? R"({"succeeded":true)" : R"({"succeeded":false)";
   out += R"(,"compared":[)";

@@ -1,6 +1,7 @@
 // The JSON documents and server-sent events of strong buckets. Pure.
 #pragma once
 
+#include "kv/request.hpp"
 #include "strong/admin.hpp"
 #include "strong/request.hpp"
 
@@ -8,6 +9,9 @@
 #include <vector>
 
 namespace ouro::api {
+
+/// A stored value as the responses of all buckets take it. `now` dates its expiry.
+kv::FoundValue found_value(strong::Value value, WallTime now);
 
 /// {"succeeded","compared","results"}
 std::string txn_result_json(const strong::TxnResult& result);

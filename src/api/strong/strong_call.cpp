@@ -120,13 +120,4 @@ HttpResponse failure_response(const strong::Failure& failure, const Call& call) 
   return failure_response(failure, call.asked);
 }
 
-kv::FoundValue found_value(strong::Value value, WallTime now) {
-  return {std::move(value.bytes),
-          std::move(value.content_type),
-          strong::format_revision(value.etag),
-          value.modified,
-          value.ttl_ms == 0 ? 0 : now + value.ttl_ms * 1000,
-          std::move(value.meta)};
-}
-
 }  // namespace ouro::api

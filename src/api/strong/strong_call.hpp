@@ -23,7 +23,4 @@ HttpResponse failure_response(const strong::Failure& failure, const Asked& asked
 /// The same for a call that may name a lease. If it is another user's, the denial is audited.
 HttpResponse failure_response(const strong::Failure& failure, const Call& call);
 
-/// A stored value as the responses of all buckets take it. `now` dates its expiry.
-kv::FoundValue found_value(strong::Value value, WallTime now);
-
 }  // namespace ouro::api

@@ -19,10 +19,11 @@ import sys
 import tempfile
 
 # Most of clang-tidy's time goes into the headers, so several files share one translation unit.
-FILES_PER_UNIT = 10
+SOURCES_PER_UNIT = 24
 SUFFIXES = {".cpp": "c++", ".hpp": "c++", ".py": "python", ".sh": "shell",
             ".ts": "script", ".tsx": "script", ".js": "script", ".mjs": "script"}
 UNITY_INCLUDE = re.compile(r"#include *<(.*)>")
+ENTRY_POINT = re.compile(r"\bint (main|LLVMFuzzerTestOneInput)\(")
 FINDING = re.compile(r"^(/[^:]+):\d+:\d+: (?:warning|error): ", re.M)
 
 
@@ -67,42 +68,53 @@ class ClangTidy:
         """The file in the cache that exists if this content has passed."""
         return self.cache / hashlib.sha256(self.salt + name.encode() + (self.root / name).read_bytes()).hexdigest()
 
-    def flags_of(self, name: str) -> tuple[str, ...] | None:
-        """A source's own flags, for a header those of the nearest source, or None outside the build."""
+    def flags_of(self, name: str) -> tuple[str, ...]:
+        """A source's own flags, for a header those of its source or the nearest one, none outside the build."""
         path = self.root / name
-        if path.suffix == ".cpp":
-            return self.flags.get(path)
+        if path.suffix == ".cpp" or path.with_suffix(".cpp") in self.flags:
+            return self.flags.get(path.with_suffix(".cpp"), ())
         for folder in path.parents[:2]:
             for source, flags in self.flags.items():
                 if folder != self.root and folder in source.parents:
                     return flags
-        return None
+        return ()
 
     def units(self, names: list[str]) -> list[list[str]]:
-        groups: dict[object, list[str]] = {}
+        """Neighboring files in groups of at most SOURCES_PER_UNIT sources and one entry point."""
+        units: list[list[str]] = []
+        sources = entry_points = 0
         for name in sorted(names, key=lambda name: name.rsplit(".", 1)[0]):
-            groups.setdefault(self.flags_of(name) or name, []).append(name)
-        units = []
-        for group in groups.values():
-            count = max(1, -(-sum(name.endswith(".cpp") for name in group) // FILES_PER_UNIT))
-            size = -(-len(group) // count)
-            units += [group[at:at + size] for at in range(0, len(group), size)]
+            is_source = name.endswith(".cpp")
+            is_entry_point = bool(ENTRY_POINT.search((self.root / name).read_text()))
+            if not units or sources + is_source > SOURCES_PER_UNIT or entry_points + is_entry_point > 1:
+                units.append([])
+                sources = entry_points = 0
+            units[-1].append(name)
+            sources += is_source
+            entry_points += is_entry_point
         return units
 
     def check_unit(self, names: list[str]) -> bool:
         paths = [str(self.root / name) for name in names]
+        flags = dict.fromkeys(flag for name in names for flag in self.flags_of(name))
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
             unit.write("".join(f'#include "{path}"  // NOLINT\n' for path in paths))
             unit.flush()
             done = subprocess.run(
                 [self.program, "--quiet", f"--config-file={self.root}/.clang-tidy",
                  "--header-filter=/(" + "|".join(map(re.escape, names)) + ")$", unit.name, "--", "-std=c++20", "-w",
-                 f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include", *(self.flags_of(names[0]) or ())],
+                 f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include", *flags],
                 cwd=self.build, check=False, capture_output=True, text=True)
+        compiled = "clang-diagnostic-error" not in done.stdout
+        if not compiled and len(names) > 1:
+            # File-local names of two files may clash.
+            print(f"clang-tidy: {names[0]} to {names[-1]} do not compile as one unit; splitting it", flush=True)
+            middle = len(names) // 2
+            return all([self.check_unit(names[:middle]), self.check_unit(names[middle:])])
         faulty = {os.path.normpath(path) for path in FINDING.findall(done.stdout)}
         if done.returncode != 0:
             print(done.stdout or done.stderr, flush=True)
-            if not faulty or "clang-diagnostic-error" in done.stdout:
+            if not faulty or not compiled:
                 return False  # The unit was not analysed, so no file of it has passed.
         for name, path in zip(names, paths):
             if path not in faulty:

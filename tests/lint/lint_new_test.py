@@ -56,6 +56,19 @@ class LintNew(unittest.TestCase):
         for _ in range(2):
             self.assertEqual(self.lint().returncode, 1)
 
+    def test_files_that_clash_in_one_unit_are_checked_apart(self):
+        local = "namespace {\nconstexpr int limit = 1;\n}\n"
+        self.write("a.cpp", local)
+        self.write("b.cpp", local)
+        self.assertEqual(self.lint().returncode, 0)
+        self.write("a.cpp", local + INTEGER_DIVISION)
+        self.write("b.cpp", local + "int broken() { return missing; }\n")
+        done = self.lint()
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("bugprone-integer-division", done.stdout)
+        self.assertIn("undeclared identifier 'missing'", done.stdout)
+        self.assertIn("2 of 2 files", self.lint().stdout)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -5,7 +5,7 @@ project('ouro', 'cpp',
   # -O2 and line tables: a third less to compile than -O3 with full debug information. Assertions of
   # libraries are off; Ouro's own (base/check.hpp) are always on.
   default_options: ['cpp_std=c++20', 'warning_level=3', 'optimization=2',
-    'debug=false', 'b_ndebug=true', 'b_pie=true'])
+    'debug=false', 'b_ndebug=true', 'b_pie=true', 'unity=on', 'unity_size=40'])
 
 # Every translation unit must agree on these (one definition rule), so they are project-wide.
 add_project_arguments(
@@ -14,9 +14,18 @@ add_project_arguments(
 
 compiler = meson.get_compiler('cpp')
 add_project_arguments(compiler.get_supported_arguments(
-  '-g1', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
+  '-g1', '-fno-semantic-interposition', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
   # g++ 12 warns about Boost's and the library's own code under optimisation and sanitizers.
   '-Wno-maybe-uninitialized', '-Wno-restrict', '-Wno-interference-size', '-Wno-mismatched-new-delete'), language: 'cpp')
+
+# g++ collects its garbage less often, which saves time and needs more memory (scripts/packages.sh).
+if compiler.get_id() == 'gcc'
+  add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
+endif
+
+# No absolute paths in objects, so that ccache finds what a clone in another folder compiled.
+add_project_arguments(compiler.get_supported_arguments('-ffile-prefix-map=' + meson.project_source_root() + '/='),
+  language: 'cpp')
 
 # Several sources in one translation unit (CONTRIBUTING.md): what they keep to themselves looks to
 # g++ as if it came from a header.
@@ -47,6 +56,11 @@ curl = dependency('libcurl', version: '>=7.87')
 here = include_directories('.', 'src')
 # For code off the request path: -O1 compiles faster than -O2.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# Each library is compiled as one unit, except those that are being edited (CONTRIBUTING.md).
+no_unity = {}
+foreach name : get_option('no_unity')
+  no_unity += {name: ['unity=off']}
+endforeach
 
 # The archives below ouro-client and ouro-engine are installed with them, in a folder of their own.
 private_archive = {'install': not meson.is_subproject(), 'install_dir': get_option('libdir') / 'ouro', 'install_tag': 'devel'}

@@ -33,14 +33,16 @@ engine_bench = files('engine/build_kind.cpp', 'engine/callgrind.cpp', 'engine/ch
   'engine/data.cpp', 'engine/engine.cpp', 'engine/main.cpp', 'engine/measure.cpp',
   'engine/ouro_engine.cpp', 'engine/process.cpp', 'engine/report.cpp', 'engine/report_json.cpp',
   'engine/report_table.cpp', 'engine/runner.cpp', 'engine/settings.cpp', 'engine/workload.cpp')
-if '-DOURO_BENCH_LEVELDB' in peer_flags
-  engine_bench += files('engine/leveldb_engine.cpp')
-endif
-if '-DOURO_BENCH_ROCKSDB' in peer_flags
-  engine_bench += files('engine/rocksdb_engine.cpp')
-endif
+# The adapters use the same file-local names, so each is compiled by itself.
+adapters = []
+foreach peer : ['leveldb', 'rocksdb']
+  if '-DOURO_BENCH_' + peer.to_upper() in peer_flags
+    adapters += static_library(peer + '_adapter', 'engine' / peer + '_engine.cpp', implicit_include_directories: false,
+      dependencies: [base, peers], cpp_args: peer_flags)
+  endif
+endforeach
 # Without its own folder among the includes: "engine/..." is the layer of that name.
-executable('engine', engine_bench, implicit_include_directories: false,
+executable('engine', engine_bench, link_with: adapters, implicit_include_directories: false,
   dependencies: [net, engine, lz4, json, peers, compiler.find_library('dl', required: false)],
   cpp_args: ['-DOURO_VERSION="@0@"'.format(meson.project_version()), peer_flags])
 

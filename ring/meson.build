@@ -15,5 +15,6 @@ ring_sources = files(
   'preference_table.cpp',
   'ring.cpp',
   'token.cpp')
-ring = declare_dependency(link_with: static_library('ring', ring_sources, dependencies: base),
+ring = declare_dependency(
+  link_with: static_library('ring', ring_sources, dependencies: base, override_options: no_unity.get('ring', [])),
   dependencies: base)

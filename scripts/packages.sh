@@ -66,6 +66,7 @@ test_packages() {
   echo "flake8 lints Python"
   echo "mypy checks Python's types"
   echo "shellcheck lints shell scripts"
+  echo "mkdocs builds the manual as a site"
   command -v node >/dev/null ||
     printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
 }
@@ -190,10 +191,17 @@ ensure_packages() {
     "${as_root[@]}" apt-get install -y -q --no-remove --no-install-recommends $names
 }
 
-# What Meson is told for builds from nothing: it compiles eight sources as one, in less than half of
-# the time. Who changes a file at a time is faster without.
+# The options with which every script configures a new build. On Debian 12 with its own compiler,
+# warnings are errors as in scripts/test, so that scripts/test reuses the objects.
 # shellcheck disable=SC2034
-from_nothing=(-Dunity=on -Dunity_size=8)
+from_nothing=(-Dunity=on -Dunity_size=40)
+if [ "$(system_name)" = debian-12 ] && [ -z "${CXX:-}${CXXFLAGS:-}" ]; then
+  from_nothing+=(-Dwerror=true)
+fi
+
+# With these and -ffile-prefix-map (meson.build), ccache finds what a clone in another folder compiled.
+CCACHE_BASEDIR=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+export CCACHE_BASEDIR CCACHE_NOHASHDIR=1
 
 # Compilers that may run at once: one per core, and for each 2 GB of memory, at least one.
 default_jobs() {

@@ -27,15 +27,18 @@ subdir('strong')
 subdir('client')
 subdir('backup')
 subdir('cli')
-subdir('fuzz')
 subdir('parsers')
+subdir('fuzz')
 
 # The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
 computing_suites = ['cluster', 'engine', 'fuzz', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
 foreach name, suite : suites
   optimization = name in computing_suites ? light_optimization : ['optimization=0']
+  # Units of equal size: a small last one would compile the same headers for little.
+  units = (suite[0].length() - 1) / get_option('unity_size') + 1
+  unity = no_unity.get(name + '_test', ['unity_size=@0@'.format(suite[0].length() / units + 1)])
   test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
-      dependencies: [catch2, suite[1]], override_options: optimization),
+      dependencies: [catch2, suite[1]], override_options: optimization + unity),
     suite: name, priority: name in computing_suites ? 1 : 0, timeout: 900)
 endforeach
 

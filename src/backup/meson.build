@@ -4,6 +4,6 @@ backup = declare_dependency(
     'destination_lock.cpp', 'repository.cpp', 'operations/catalog.cpp', 'operations/create.cpp',
     'operations/parallel.cpp', 'operations/prune.cpp', 'operations/restore.cpp', 'operations/verify.cpp',
     'http_cluster.cpp', 'operations/restore_plan.cpp',
-    override_options: light_optimization,
+    override_options: light_optimization + no_unity.get('backup', []),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

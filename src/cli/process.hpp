@@ -57,6 +57,7 @@ std::string absolute_path(const std::string& path);
 std::string invoked_as();
 /// Others get no access to what this process makes from now on.
 void keep_files_private();
+inline constexpr int standard_input = 0;
 bool is_terminal(int descriptor);
 /// The environment variable's value, or "".
 std::string environment(const char* name);

@@ -7,5 +7,5 @@ security = declare_dependency(
     'grant_set.cpp',
     'rate_limiter.cpp',
     'token.cpp',
-    dependencies: [cluster, fmt, libcrypto]),
+    dependencies: [cluster, fmt, libcrypto], override_options: no_unity.get('security', [])),
   dependencies: cluster)

@@ -38,8 +38,7 @@ class Source(unittest.TestCase):
             root.mount(cache, "/var/cache/ccache", read_only=True)
             cls.environment.update(CCACHE_DIR="/var/cache/ccache", CCACHE_READONLY=1, CCACHE_NOSTATS=1,
                                    CCACHE_TEMPDIR="/tmp/ccache")
-        cls.as_builder('git clone file:///srv/ouro.git .; . scripts/packages.sh;'
-                       ' meson setup build "${from_nothing[@]}" -Dwerror=true')
+        cls.as_builder("git clone file:///srv/ouro.git .")
         cls.as_builder(f"scripts/install --prefix ~/.local --jobs {os.environ.get('OURO_JOBS', 1)}; chmod a+x ~")
 
     @classmethod

@@ -11,7 +11,7 @@
 #include "engine/table/table_format.hpp"
 #include "engine/wal/wal_format.hpp"
 #include "tests/engine/db_fixture.hpp"
-#include "tests/engine/golden_path.hpp"
+#include "tests/engine/golden_root.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -41,12 +41,12 @@ Options golden_options() {
 }
 
 fs::path directory_of_this_version() {
-  return fs::path(GOLDEN_DIRECTORY) / ("engine-log" + std::to_string(log_format_version) +
-                                       "-table" + std::to_string(table_format_version));
+  return fs::path(golden_root) / ("engine-log" + std::to_string(log_format_version) + "-table" +
+                                  std::to_string(table_format_version));
 }
 
 fs::path directory_of_encrypted() {
-  return fs::path(GOLDEN_DIRECTORY) / ("encrypted-" + std::to_string(key_block_version));
+  return fs::path(golden_root) / ("encrypted-" + std::to_string(key_block_version));
 }
 
 // Keys of the token table: 8 bytes that are spread evenly, then a name.
@@ -148,9 +148,9 @@ void check_reads(FileSystem& files, const std::string& expected) {
 }
 
 TEST_CASE("golden databases of every version are read back exactly", "[engine][golden]") {
-  if (!fs::exists(GOLDEN_DIRECTORY)) return;
+  if (!fs::exists(golden_root)) return;
   REQUIRE(fs::exists(directory_of_this_version()));
-  for (const auto& version : fs::directory_iterator(GOLDEN_DIRECTORY)) {
+  for (const auto& version : fs::directory_iterator(golden_root)) {
     if (!version.path().filename().string().starts_with("engine-")) continue;
     for (const std::string variant : variants) {
       CAPTURE(version.path().string(), variant);
@@ -162,7 +162,7 @@ TEST_CASE("golden databases of every version are read back exactly", "[engine][g
 }
 
 TEST_CASE("the encrypted golden database is read back exactly", "[engine][golden][encryption]") {
-  if (!fs::exists(GOLDEN_DIRECTORY)) return;
+  if (!fs::exists(golden_root)) return;
   sim::FileSystem disk;
   load(directory_of_encrypted() / "unflushed", disk);
   CHECK(code_of(Inspector::open(disk, "db")) == ErrorCode::unsupported);

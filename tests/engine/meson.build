@@ -36,8 +36,10 @@ engine_tests += files(
   'table_test.cpp',
   'version_test.cpp',
 )
-configure_file(output: 'golden_path.hpp',
-  configuration: {'GOLDEN_DIRECTORY': '"' + meson.project_source_root() / 'tests/golden' + '"'})
+golden_root = declare_dependency(link_with: static_library('golden_root',
+  configure_file(input: 'golden_root.cpp.in', output: 'golden_root.cpp',
+    configuration: {'golden': meson.project_source_root() / 'tests/golden'}),
+  include_directories: here))
 engine_tests += files(
   # Offline.
   'golden_test.cpp',
@@ -48,5 +50,5 @@ engine_tests += files(
 )
 engine_tests += files('maintenance_test.cpp', 'encryption_test.cpp')
 if engine_tests.length() > 0
-  suites += {'engine': [engine_tests, [engine, sim, threads]]}
+  suites += {'engine': [engine_tests, [engine, sim, threads, golden_root]]}
 endif

@@ -17,10 +17,12 @@ fuzz_targets = {
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_uses = [api, engine, sim, net, import_formats, cluster, strong, backup]
-foreach name, uses : fuzz_targets
+fuzz_layers = [engine, sim, net, json]
+fuzz_layers += get_option('b_sanitize').contains('address') ? [decoders] : [api, import_formats, cluster, strong, backup]
+fuzz_uses = fuzz_layers
+foreach name : fuzz_targets.keys()
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
-    dependencies: uses, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))
+    dependencies: fuzz_layers, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))
 endforeach
 suites += {'fuzz': [files('engine_corpus.cpp', 'short_test.cpp'), fuzz_uses]}
 

@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-void fill(TransferHost& host, unsigned keys) {
+void put_keys(TransferHost& host, unsigned keys) {
   for (unsigned key = 0; key < keys; ++key) host.put(key, "v" + std::to_string(key));
 }
 
@@ -25,7 +25,7 @@ TEST_CASE("an arc is removed with its clock, marks and dot log", "[transfer]") {
   for (const std::size_t at_once : {4u, 4096u}) {  // by range, and row by row
     CAPTURE(at_once);
     Transfer t(1, at_once);
-    fill(t.a(), 30);
+    put_keys(t.a(), 30);
     t.b().deliver(t.a().put(1, "newer"));
     t.b().fence.writes = t.a().fence.writes = false;
     for (TransferHost* host : {&t.a(), &t.b()}) {
@@ -39,7 +39,7 @@ TEST_CASE("an arc is removed with its clock, marks and dot log", "[transfer]") {
 
 TEST_CASE("an arc that may still be written to is not removed", "[transfer]") {
   Transfer t;
-  fill(t.a(), 3);
+  put_keys(t.a(), 3);
   const Status dropped = t.a().run(t.a().receiver().drop(arc1));
   REQUIRE_FALSE(dropped);
   CHECK(dropped.error().code == ErrorCode::invalid_argument);
@@ -49,7 +49,7 @@ TEST_CASE("an arc that may still be written to is not removed", "[transfer]") {
 
 TEST_CASE("nothing is let in while an arc is being removed", "[transfer]") {
   Transfer t;
-  fill(t.a(), 30);
+  put_keys(t.a(), 30);
   const SentFrame frame = t.b().put(3, "late");
   t.a().fence.writes = false;
   REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
@@ -66,7 +66,7 @@ TEST_CASE("a removal that was cut off is taken up again after a restart", "[tran
   for (unsigned steps = 0; steps < 120; steps += 2) {
     CAPTURE(steps);
     Transfer t(steps + 1, steps % 4 == 0 ? 4 : 4096);
-    fill(t.a(), 20);
+    put_keys(t.a(), 20);
     t.a().fence.writes = false;
     t.a().begin(t.a().receiver().drop(arc1));
     for (unsigned step = 0; step < steps; ++step) t.scheduler.step();
@@ -86,7 +86,7 @@ TEST_CASE("a removal that was cut off is taken up again after a restart", "[tran
 TEST_CASE("an arc that comes back before its removal has ended is removed and then fetched",
           "[transfer]") {
   Transfer t;
-  fill(t.a(), 20);
+  put_keys(t.a(), 20);
   REQUIRE(t.b().pull(source_a));
   t.a().fence.writes = false;
   REQUIRE(t.a().run(t.a().home().streams().begin_drop(arc1)));
@@ -100,7 +100,7 @@ TEST_CASE("an arc that comes back before its removal has ended is removed and th
 
 TEST_CASE("dots are not minted twice when an arc goes and comes back in one run", "[transfer]") {
   Transfer t;
-  fill(t.a(), 5);
+  put_keys(t.a(), 5);
   REQUIRE(t.b().pull(source_a));
   t.a().fence.writes = false;
   REQUIRE(t.a().run(t.a().receiver().drop(arc1)));
@@ -116,7 +116,7 @@ TEST_CASE("dots are not minted twice when an arc goes and comes back in one run"
 TEST_CASE("a removal ends the transfers that read from the arc", "[transfer]") {
   // A snapshot of a dropped range is empty: that must not pass for absence.
   Transfer t;
-  fill(t.a(), 30);
+  put_keys(t.a(), 30);
   const auto pulled = t.j().begin(t.j().receiver().pull(t.j().order(source_a)));
   const auto streaming = [&] {
     return t.a().requests[static_cast<std::uint16_t>(TransferKind::chunk)] >= 3;

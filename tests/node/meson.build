@@ -5,7 +5,8 @@ sim_cluster = declare_dependency(
     'directory_faults.cpp', 'write_ledger.cpp',
     'sim_encryption.cpp',
     'backup_workload.cpp',
-    dependencies: [node, sim, catch2, spdlog], override_options: light_optimization),
+    dependencies: [node, sim, catch2, spdlog],
+    override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [node, sim])
 
 suites += {'node': [

@@ -1,15 +1,54 @@
 # The tests of other suites that decode bytes from clients and peers, as one program that is small
 # enough to run under the address sanitizer by default. The suite fuzz covers the engine's files.
+# Tests that need the route table run under the sanitizer with the suite api, in the stage `address`.
+#
+# In such a build both suites link `decoders` instead of the upper layers, which take several times
+# as long to compile. If either reports an undefined reference, add the source that defines it.
 if get_option('b_sanitize').contains('address')
+  decoder_units = {
+    'api_decoders': [
+      'api/access/access_request_json', 'api/data/batch_json', 'api/data/batch_reader', 'api/data/kv_fields',
+      'api/data/kv_terms', 'api/data/preconditions', 'api/http/content_coding', 'api/http/content_coding_stream',
+      'api/http/json', 'api/http/json_reader', 'api/http/json_text', 'api/http/negotiation', 'api/http/problem',
+      'api/http/respond', 'api/http/text', 'api/http/unsent', 'api/http/value_meta', 'api/strong/conditions',
+      'api/strong/request_json', 'api/strong/response_json', 'security/token'],
+    'file_decoders': [
+      'backup/format/digest', 'backup/format/envelope', 'backup/format/manifest', 'backup/operations/restore_plan',
+      'backup/store/s3_xml', 'cli/interchange/batch_operation', 'cli/interchange/csv_records',
+      'cli/interchange/csv_scanner', 'cli/interchange/json_records', 'cli/interchange/json_scanner',
+      'cli/interchange/record_builder', 'cli/interchange/record_input', 'cli/interchange/text_input',
+      'cli/interchange/timestamp'],
+    'strong_decoders': [
+      'strong/model/commit', 'strong/model/cursors', 'strong/model/encoding', 'strong/model/evaluate',
+      'strong/model/leases', 'strong/model/locks', 'strong/model/plan', 'strong/model/rows', 'strong/request'],
+    'kv_decoders': [
+      'kv/feed/cursor_arcs', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hints/hint', 'kv/hints/hint_wire',
+      'kv/model/context', 'kv/model/dot', 'kv/model/dot_set', 'kv/model/dot_set_coding', 'kv/model/failure',
+      'kv/model/object', 'kv/model/passed', 'kv/model/record', 'kv/model/retries', 'kv/model/shown',
+      'kv/model/storage_key', 'kv/scan/cursor_seal', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/wire/bundle',
+      'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts'],
+  }
+  decoder_libraries = []
+  foreach unit, names : decoder_units
+    sources = unit == 'kv_decoders' ? [wire_generator.process(wire_messages)] : []
+    foreach name : names
+      sources += files('../../src' / name + '.cpp')
+    endforeach
+    # The decoders of src/kv share file-local names.
+    decoder_libraries += static_library(unit, sources, override_options: unit == 'kv_decoders' ? ['unity=off'] : [],
+      dependencies: [cluster, json, fmt, protobuf, libcrypto, zlib, zstd, expat])
+  endforeach
+  decoders = declare_dependency(link_with: decoder_libraries, dependencies: cluster)
+
   parser_tests = files('../cluster/state_fixture.cpp')
   foreach name : [
       'api/batch_reader', 'api/content_coding_stream', 'api/json_text', 'api/kv_fields', 'api/kv_terms',
-      'api/origin', 'api/preconditions', 'api/router', 'api/strong_requests', 'api/text', 'api/trace_context',
+      'api/preconditions', 'api/strong_requests', 'api/text',
       'cluster/cluster_wire', 'cluster/metadata_codec', 'cluster/swim_coding',
       'kv/bundle', 'kv/context', 'kv/dot_set', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hint',
       'kv/record', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/storage_key', 'kv/transfer_wire',
       'kv/wire', 'raft/format']
     parser_tests += files('..' / name + '_test.cpp')
   endforeach
-  suites += {'parsers': [parser_tests, [api, sim, json]]}
+  suites += {'parsers': [parser_tests, [decoders, sim, json]]}
 endif

@@ -19,8 +19,6 @@
 namespace ouro::cli {
 namespace {
 
-constexpr int standard_input = 0;
-
 struct BucketArguments {
   Reach reach;
   std::string name;

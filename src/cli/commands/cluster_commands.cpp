@@ -26,7 +26,6 @@ constexpr std::chrono::milliseconds plan_timeout = 62s;
 constexpr std::chrono::milliseconds follow_interval = 250ms;
 /// A node that is asked may end in the middle of a change; another is found, or it comes back.
 constexpr int follow_failures_max = 40;
-constexpr int standard_input = 0;
 
 Json stage_body(const ClusterCommand& command) {
   switch (command.what) {

@@ -23,8 +23,6 @@
 namespace ouro::cli {
 namespace {
 
-constexpr int standard_input = 0;
-
 struct EditArguments {
   Reach reach;
   std::string bucket, key;

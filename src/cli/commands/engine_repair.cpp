@@ -17,7 +17,6 @@ namespace ouro::cli {
 namespace {
 
 constexpr std::string_view token_suffix = ":token";
-constexpr int standard_input = 0;
 
 engine::RepairOptions options_of(const EngineCommand& command) {
   engine::RepairOptions options;

@@ -21,8 +21,6 @@
 namespace ouro::cli {
 namespace {
 
-constexpr int standard_input = 0;
-
 int fail(const Error& error, const std::string& hint = "") {
   say_error(error.message, hint);
   switch (error.code) {

@@ -34,7 +34,7 @@ Error not_understood() {
 
 char letter_of(std::size_t index) { return index < letters.size() ? letters[index] : '+'; }
 
-std::string node_table(const Json& nodes) {
+std::string ring_node_table(const Json& nodes) {
   std::vector<std::vector<std::string>> rows{
       {"", "NODE", "STATE", "ZONE", "WEIGHT", "ARCS", "SHARE", "HTTP", "PEER"}};
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -109,7 +109,8 @@ Result<std::string> ring_text(std::string_view json) try {
   return fmt::format("cluster {}  epoch {}  {}  {} arcs  n={}\n\n{}\n{}",
                      ring.at("cluster").get<std::string>(), ring.at("epoch").get<std::uint64_t>(),
                      with_noun(ring.at("nodes").size(), "node"), ring.at("arcs").get<std::size_t>(),
-                     ring.at("n").get<unsigned>(), node_table(ring.at("nodes")), arc_picture(ring));
+                     ring.at("n").get<unsigned>(), ring_node_table(ring.at("nodes")),
+                     arc_picture(ring));
 } catch (const Json::exception&) {
   return not_understood();
 }

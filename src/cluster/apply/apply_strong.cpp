@@ -65,7 +65,7 @@ Status check_creation(const State& state, const CreateStrong& create) {
   if (create.properties.conflicts != Conflicts::strong)
     return invalid("the properties of a strong bucket must have conflict=strong");
   if (Status checked = check_properties(create.properties); !checked) return checked;
-  if (Status room = check_names(state, create.name); !room) return room;
+  if (Status room = apply_parts::check_names(state, create.name); !room) return room;
   if (Status era = check_era(state.era); !era) return era;
   if (state.held.contains(create.name) || is_changing(state, create.name))
     return refuse(ErrorCode::busy, "bucket " + create.name + " is being changed: try again later");

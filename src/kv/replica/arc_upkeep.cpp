@@ -14,7 +14,7 @@ namespace {
 using DataKeys = std::vector<std::string>;
 
 /// About so much is rewritten at once: clients' writes queue behind it.
-constexpr std::size_t batch_bytes = 1 << 20;
+constexpr std::size_t upkeep_batch_bytes = 1 << 20;
 
 /// What it takes to settle a key. These are the keys with large rests. And each rest is compared
 /// with the whole clock, which takes about as long for an interval as it does to write a byte.
@@ -88,7 +88,7 @@ Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
   const UnderWay counted(state_, keys.size());
   for (auto next = keys.begin(); next != keys.end();) {
     std::deque<Hold> holds;
-    for (std::size_t bytes = 0; next != keys.end() && bytes < batch_bytes; ++next) {
+    for (std::size_t bytes = 0; next != keys.end() && bytes < upkeep_batch_bytes; ++next) {
       holds.emplace_back(state_, *next);
       const Keys::iterator key = holds.back().key();
       const Status loaded = co_await gate_.load_key(arc, key);

@@ -12,7 +12,6 @@ namespace {
 
 constexpr char place_tag = 'b';
 constexpr int place_bits = 14;
-constexpr std::size_t place_size = 2;  // bytes of its number
 
 /// The row that says that all are there. Those of buckets are longer.
 std::string all_indexed() { return std::string(1, place_tag); }

@@ -20,6 +20,9 @@
 
 namespace ouro::kv {
 
+/// The bytes at the end of a row that hold the number of its part of the ring.
+inline constexpr std::size_t place_size = 2;
+
 /// The row of the table `clocks` that belongs to a key of the table `data`; its value is empty.
 /// Nothing for what is no data key.
 std::string place_row(std::string_view data_key);

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "kv/storage/bucket_places.hpp"
 
 #include <algorithm>
 
@@ -9,7 +10,6 @@ namespace ouro::kv {
 namespace {
 
 constexpr std::size_t place_count = std::size_t{1} << 14;
-constexpr std::size_t place_size = 2;  // bytes of its number, at the end of a row
 
 std::size_t place_of(std::string_view row) {
   check(row.size() > place_size);

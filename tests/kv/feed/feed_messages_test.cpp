@@ -52,7 +52,8 @@ TEST_CASE("answers about changes arrive as they were sent") {
   CHECK(news->front().keys.at(0).data_key == "key");
   CHECK(news->front().keys.at(0).dots == DotSet{dot(n0, 1)});
 
-  const auto refused = decode_news(encode_reply(Error{ErrorCode::stale_epoch, "older"}));
+  const auto refused = decode_news(
+      encode_reply(Result<std::vector<ArcNews>>(Error{ErrorCode::stale_epoch, "older"})));
   CHECK(refused.error().code == ErrorCode::stale_epoch);
 }
 

@@ -1,0 +1,58 @@
+cluster_units = {
+  'cluster_view': files(
+    'liveness.cpp',
+    'state/access_rules.cpp',
+    'state/arc_lists.cpp',
+    'state/boot_numbers.cpp',
+    'state/identity.cpp',
+    'state/next_owners.cpp',
+    'state/quorum_needs.cpp',
+    'state/rules.cpp',
+    'state/shard_placement.cpp',
+    'state/view.cpp',
+  ),
+  'cluster_control': files(
+    'cluster_wire.cpp',
+    'departures.cpp',
+    'replicated_metadata.cpp',
+    'sightings.cpp',
+    'steward.cpp',
+    'apply/apply.cpp',
+    'apply/apply_access.cpp',
+    'apply/apply_boots.cpp',
+    'apply/apply_buckets.cpp',
+    'apply/apply_change.cpp',
+    'apply/apply_members.cpp',
+    'apply/apply_names.cpp',
+    'apply/apply_staging.cpp',
+    'apply/apply_strong.cpp',
+    'planning/bucket_quorums.cpp',
+    'planning/plan_warnings.cpp',
+    'planning/steward_plan.cpp',
+    'planning/topology_plan.cpp',
+    'planning/transfer_time.cpp',
+    'planning/voters.cpp',
+    'planning/what_if.cpp',
+    'state/command_codec.cpp',
+    'state/commands.cpp',
+    'state/plan_hash.cpp',
+    'state/state.cpp',
+    'state/state_check.cpp',
+    'state/state_codec.cpp',
+    'state/state_view.cpp',
+    'swim/coding.cpp',
+    'swim/members.cpp',
+    'swim/round_trips.cpp',
+    'swim/rumours.cpp',
+    'swim/suspicion.cpp',
+    'swim/swim.cpp',
+    'swim/swim_probe.cpp',
+  ),
+}
+
+cluster_libraries = []
+foreach name, sources : cluster_units
+  cluster_libraries += static_library(name, sources, dependencies: [raft, ring, engine, runtime],
+    override_options: (name == 'cluster_view' ? [] : light_optimization) + no_unity.get(name, []))
+endforeach
+cluster = declare_dependency(link_with: cluster_libraries, dependencies: [raft, ring, engine, runtime])

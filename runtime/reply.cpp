@@ -18,7 +18,7 @@ Task<void> suspend(std::function<void(SuspendedTask)> start) {
 }
 
 Task<void> on_executor(asio::any_io_executor executor, Task<void> task) {
-  return asio::co_spawn(std::move(executor), std::move(task), asio::use_awaitable);
+  return asio::co_spawn(executor, std::move(task), asio::use_awaitable);
 }
 
 }  // namespace ouro

@@ -150,6 +150,14 @@ TEST_CASE("different versions are told; a node that did not answer has none") {
   CHECK(said(now, "versions_differ").text.find("1.0 on n3, 1.1 on n2") != std::string::npos);
 }
 
+TEST_CASE("the advice on versions counts every node and names the command that lists them") {
+  Situation now = healthy();
+  now.nodes[0].version = "1.1";
+  const Advice advice = said(now, "versions_differ");
+  CHECK(advice.text.find("1.0 on n2 and 1 more, 1.1 on n1") != std::string::npos);
+  CHECK(advice.fix == "ouro cluster status");
+}
+
 TEST_CASE("fewer nodes than replicas, slow nodes and a missing leader are told") {
   Situation now = healthy();
   now.nodes.pop_back();

@@ -237,16 +237,18 @@ class Rules {
   }
 
   void versions() {
-    std::map<std::string, std::string> node_of;
+    std::map<std::string, std::vector<std::string>> nodes_of;
     for (const NodeSituation& node : now_.nodes)
-      if (!node.version.empty()) node_of.try_emplace(node.version, node.name);
-    if (node_of.size() < 2) return;
+      if (!node.version.empty()) nodes_of[node.version].push_back(node.name);
+    if (nodes_of.size() < 2) return;
     std::string list;
-    for (const auto& [version, node] : node_of)
-      list += fmt::format("{}{} on {}", list.empty() ? "" : ", ", version, node);
+    for (const auto& [version, nodes] : nodes_of) {
+      list += fmt::format("{}{} on {}", list.empty() ? "" : ", ", version, nodes.front());
+      if (nodes.size() > 1) list += fmt::format(" and {} more", nodes.size() - 1);
+    }
     say(Severity::info, "versions_differ",
         fmt::format("the nodes run different versions ({}): finish the upgrade", list),
-        "ouro version");
+        "ouro cluster status");
   }
 
   void topology() {

@@ -10,6 +10,9 @@ class Load:
         self.nodes, self.ending = nodes, threading.Event()
         # By key, the newest value that a reader must see, and the newest that it may.
         self.acknowledged, self.written = {}, {}
+        # The newest that was acknowledged without a fallback node. A read of a single replica may
+        # reach one that has not received its hints yet, so it must see only this.
+        self.on_primaries = {}
         self.writes = self.reads = 0
         self.refused, self.wrong = [], []
         self.lock = threading.Lock()
@@ -41,6 +44,8 @@ class Load:
             with self.lock:
                 self.writes += 1
                 self.acknowledged[key] = counter
+                if replicas_of(answer) == int(answer.headers["ouro-primaries"]):
+                    self.on_primaries[key] = counter
             time.sleep(0.002)
         disconnect(nodes)
 
@@ -59,13 +64,15 @@ class Load:
 
     def _check(self, node, key):
         with self.lock:
-            least = self.acknowledged[key]
+            least, on_primaries = self.acknowledged[key], self.on_primaries.get(key, 0)
         answer = self._ask(node, lambda node: node.get(key))
         if answer is None:
             return
         with self.lock:
             self.reads += 1
             most = self.written[key]
+        if replicas_of(answer) == 1 and not self.ending.is_set():
+            least = on_primaries
         values = values_of(answer)
         if not values or not least <= max(values) <= most:
             self.wrong.append(f"{key} at {node.name}: {values}, not {least}..{most}: {answer!r}")
@@ -92,6 +99,11 @@ class Load:
 def disconnect(nodes):
     for node in nodes:
         node.disconnect()
+
+
+def replicas_of(answer):
+    """How many replicas had responded."""
+    return int(answer.headers["ouro-replicas"].split("/")[0])
 
 
 def values_of(answer):

@@ -56,7 +56,7 @@ curl = dependency('libcurl', version: '>=7.87')
 here = include_directories('.', 'src')
 # For code off the request path: -O1 compiles faster than -O2.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
-# Each library is compiled as one unit, except those that are being edited (CONTRIBUTING.md).
+# The options of libraries that are being edited, and so are compiled without unity (CONTRIBUTING.md).
 no_unity = {}
 foreach name : get_option('no_unity')
   no_unity += {name: ['unity=off']}

@@ -14,6 +14,7 @@ add_project_arguments(
 
 compiler = meson.get_compiler('cpp')
 add_project_arguments(compiler.get_supported_arguments(
+  # -fno-semantic-interposition lets the libraries, which are position-independent, inline their own functions.
   '-g1', '-fno-semantic-interposition', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
   # g++ 12 warns about Boost's and the library's own code under optimisation and sanitizers.
   '-Wno-maybe-uninitialized', '-Wno-restrict', '-Wno-interference-size', '-Wno-mismatched-new-delete'), language: 'cpp')

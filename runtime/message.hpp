@@ -15,6 +15,9 @@ struct Message {
   std::uint16_t kind = 0;
   std::string meta;
   std::vector<SharedBytes> attachment;  ///< Sent as one; a received message has none or one piece.
+  /// Set by the sender of a request that waits for an event instead of working, such as a long
+  /// poll. Such calls have a budget of their own. The flag is not sent; see PeerHandler::parks().
+  bool parks = false;
 
   std::size_t attachment_size() const {
     std::size_t size = 0;

@@ -38,6 +38,10 @@ class PeerHandler {
   virtual ~PeerHandler() = default;
   virtual Task<Message> answer(NodeId from, Message request, Instant deadline) = 0;
 
+  /// True if `request` waits for an event instead of working. Such requests have a budget of their
+  /// own, so that no number of them delays the others. Called before answer().
+  virtual bool parks(const Message& /*request*/) const { return false; }
+
   /// Receives the requests of strangers that used TLS, with the fingerprint of their key.
   virtual Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline);
 

@@ -12,6 +12,6 @@ namespace ouro::cluster {
 /// Release 0.1.0.
 inline constexpr std::uint32_t feature_level_min = 1;
 /// The highest level that this build supports.
-inline constexpr std::uint32_t feature_level_max = 2;
+inline constexpr std::uint32_t feature_level_max = 3;
 
 }  // namespace ouro::cluster

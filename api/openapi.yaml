@@ -90,7 +90,7 @@ paths:
       operationId: put_value
       tags: [values]
       summary: Write a value
-      description: Without Ouro-Context, the write replaces the values that its coordinator holds.
+      description: Without Ouro-Context, the write replaces the values that a majority acknowledged before it began.
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }

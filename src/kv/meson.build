@@ -110,6 +110,7 @@ kv_units = {
     'repair/forensics.cpp',
     'repair/former_keys.cpp',
     'repair/key_notes.cpp',
+    'repair/key_verifier.cpp',
     'repair/level.cpp',
     'repair/log_keeping.cpp',
     'repair/node_repair.cpp',

@@ -45,14 +45,16 @@ struct HomeFrames {
 
 Task<void> apply_at_home(const Collaborators& with, HomeFrames part, OpenSpan& span,
                          std::vector<Message>& replies) {
-  const std::vector<Status> statuses =
+  const std::vector<FrameResult> results =
       co_await with.homes.apply_all(std::move(part.frames), part.durability);
   const Epoch epoch = with.metadata.view()->epoch();
   const WallTime now = with.clocks.local_wall();
   const Message taken = encode_apply_reply(Status(), epoch, now);
-  for (std::size_t i = 0; i < statuses.size(); ++i) {
-    if (!statuses[i]) span.fail();
-    replies[part.places[i]] = statuses[i] ? taken : encode_apply_reply(statuses[i], epoch, now);
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const auto& [status, context] = results[i];
+    if (!status) span.fail();
+    replies[part.places[i]] =
+        status && context.empty() ? taken : encode_apply_reply(status, epoch, now, context);
   }
 }
 
@@ -291,6 +293,7 @@ Task<std::vector<Message>> Store::answer_frames(std::vector<Message> requests, I
     HomeFrames& part = by_home[with_.homes.loop_of(*arc)];
     part.frames.push_back(
         {*arc, std::move(order->data_key), std::move(order->frame), order->epoch, deadline});
+    part.frames.back().unconditional = order->unconditional;
     part.places.push_back(i);
     part.durability = std::max(part.durability, on_disk(order->durability));
   }

@@ -218,6 +218,8 @@ void Shard::build_for_node(const kv::HintCollaborators& with) {
       with, *store, parts_.db, parts_.transfer_lane, std::bind_front(tell_refused, parts_.access)});
   roll_call = std::make_unique<kv::RollCall>(kv::RollCall::Parts{
       with, parts_.hint_arrivals, parts_.horizon, *former_keys, parts_.repair.interval});
+  verifier = std::make_unique<kv::KeyVerifier>(
+      kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
 
 Task<void> Shard::change(Terms terms) {
@@ -246,6 +248,7 @@ Task<void> Shard::start() {
   if (name_closer) name_closer->start();
   if (sweep) sweep->start();
   if (roll_call) roll_call->start();
+  if (verifier) verifier->start();
   co_return;
 }
 
@@ -331,6 +334,7 @@ Task<void> Shard::close() {
   settle_timer_->wake();
   many->close();
   if (roll_call) co_await roll_call->close();
+  if (verifier) co_await verifier->close();
   co_await hint_courier->close();
   if (closer) co_await closer->close();
   if (name_closer) co_await name_closer->close();

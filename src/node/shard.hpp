@@ -23,6 +23,7 @@
 #include "kv/repair/bucket_sweep.hpp"
 #include "kv/repair/door.hpp"
 #include "kv/repair/examiner.hpp"
+#include "kv/repair/key_verifier.hpp"
 #include "kv/repair/name_closer.hpp"
 #include "kv/repair/refill_door.hpp"
 #include "kv/repair/roll_call.hpp"
@@ -158,6 +159,7 @@ class Shard {
   std::unique_ptr<kv::BucketSweep> sweep;
   std::unique_ptr<kv::FormerKeys> former_keys;
   std::unique_ptr<kv::RollCall> roll_call;
+  std::unique_ptr<kv::KeyVerifier> verifier;
   std::shared_ptr<api::AccessGate> gate;
   std::unique_ptr<api::Handler> http;
   std::unique_ptr<api::Guard> guard;

@@ -184,18 +184,18 @@ TEST_CASE("frames that go together leave what they would have left one by one", 
   const Results results = coordinate(t.a(), writes(t.a(), keys));
   std::vector<AddressedFrame> frames = frames_of(t.a(), keys, results);
   frames[3].epoch = fence_epoch - 1;
-  const std::vector<Status> applied =
+  const std::vector<FrameResult> applied =
       t.b().run(t.b().home().writer().apply_all(frames, engine::Durability::disk));
-  for (const std::size_t at : {0u, 1u, 2u}) CHECK(applied[at]);
-  REQUIRE_FALSE(applied[3]);
-  CHECK(applied[3].error().code == ErrorCode::stale_epoch);
+  for (const std::size_t at : {0u, 1u, 2u}) CHECK(applied[at].status);
+  REQUIRE_FALSE(applied[3].status);
+  CHECK(applied[3].status.error().code == ErrorCode::stale_epoch);
   CHECK(t.b().values(3).empty());
   frames[3].epoch = fence_epoch;
   // Again, as after an answer that was lost.
   for (int time = 0; time < 2; ++time)
-    for (const Status& status :
+    for (const FrameResult& result :
          t.b().run(t.b().home().writer().apply_all(frames, engine::Durability::disk)))
-      CHECK(status);
+      CHECK(result.status);
   check_equal(t.a(), t.b());
 }
 
@@ -208,10 +208,10 @@ TEST_CASE("a frame whose sender waits no longer is not begun", "[together]") {
   const Status alone = t.b().run(t.b().home().writer().apply(told));
   REQUIRE_FALSE(alone);
   CHECK(alone.error().code == ErrorCode::timeout);
-  for (const Status& each :
+  for (const FrameResult& each :
        t.b().run(t.b().home().writer().apply_all({told, told}, engine::Durability::disk))) {
-    REQUIRE_FALSE(each);
-    CHECK(each.error().code == ErrorCode::timeout);
+    REQUIRE_FALSE(each.status);
+    CHECK(each.status.error().code == ErrorCode::timeout);
   }
   CHECK(t.b().clock() == DotSet());
   told.deadline = now + std::chrono::minutes(1);

@@ -82,6 +82,55 @@ TEST_CASE("a first attempt does not survive a write whose client was shown the s
   CHECK(t.b().values(0) == Values{"next"});
 }
 
+TEST_CASE("a write that never had the value it replaces loses none of its records") {
+  const bool removed = GENERATE(false, true);
+  const bool value_first = GENERATE(false, true);
+  const bool by_frames = GENERATE(false, true);
+  CAPTURE(removed, value_first, by_frames);
+  Transfer t;
+  const SentFrame first = put_once(t.a(), 0, "order-1");
+  const SentFrame second = put_once(t.a(), 0, "order-2");
+  const DotSet context = second.frame.context;
+  const SentFrame next = removed ? t.b().remove(0, context) : t.b().put(0, "next", context);
+  if (by_frames) {
+    REQUIRE(t.j().deliver(value_first ? second : next));
+    REQUIRE(t.j().deliver(value_first ? next : second));
+  } else {
+    REQUIRE(t.j().pull(value_first ? source_a : source_b));
+    REQUIRE(t.j().pull(value_first ? source_b : source_a));
+  }
+  const Values left = removed ? Values{} : Values{"next"};
+  for (TransferHost* host : {&t.j(), &t.a(), &t.b()}) {
+    CHECK(put_once(*host, 0, "order-1").frame.names.back() == first.frame.names.back());
+    CHECK(put_once(*host, 0, "order-2").frame.names.back() == second.frame.names.back());
+    CHECK(shown_at(*host, 0) == left);
+    tell_each_other(t);
+  }
+  check_all_equal(t, 0);
+}
+
+TEST_CASE("a replica writes nothing of its own while a key has one coordinator") {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    Transfer t(seed);
+    SeededRandom random(seed);
+    t.b().machine().wall().jump(-30s);
+    std::vector<SentFrame> sent;
+    for (int step = 0; step < 400; ++step) {
+      LocalWrite order = t.a().write_of(0, "v");
+      if (!random.one_in(4)) order.value->idempotency_key = "order-" + std::to_string(step);
+      if (random.one_in(20)) order.value.reset();
+      const Clock& clock = t.a().world().loop(0).clock();
+      order.time = TimeSpan{clock.wall(), clock.wall(), clock.now()};
+      order.time->steady = clock.wall();
+      sent.push_back(write(t.a(), 0, std::move(order)));
+      REQUIRE(t.b().deliver(random.one_in(3) ? sent[random.below(sent.size())] : sent.back()));
+      if (seed > 1 && random.one_in(10)) t.scheduler.run_for(15s);
+    }
+    CHECK(t.a().clock().covers(t.b().clock()));
+  }
+}
+
 // Receipts have the time of their writes, which is not that of a clock that is wrong.
 TEST_CASE("a node whose clock is far ahead knows the writes of the last minute as well") {
   Transfer t;
@@ -99,7 +148,7 @@ TEST_CASE("a node whose clock is far ahead knows the writes of the last minute a
 
 // Attempts meet in any order, and each may have come after others.
 TEST_CASE("however often writes are carried out again one of them is left, the same everywhere") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     Transfer t(seed);
     SeededRandom random(seed);

@@ -31,6 +31,29 @@ TEST_CASE("a retry finds its own write by the idempotency key") {
   CHECK_FALSE(found(live, named(b, "order-3")));
 }
 
+TEST_CASE("late records suppress other attempts as the write that stands behind them would") {
+  const Sibling replaced = named(a, "order-1");
+  Sibling again = named(c, "order-1");
+  again.stamp = Stamp{replaced.stamp.packed + 1};
+  again.receipts = receipts_for({named(dot(n1, 9), "order-0")}, DotSet{dot(n1, 9)}, 0);
+  const auto suppressed = [&](const std::vector<Sibling>& live) {
+    const std::optional<LateRecords> late = late_records(live, {replaced}, 0);
+    return late && replaced_attempts({late->entry, again}, 0).contains(c);
+  };
+  CHECK(suppressed({}));
+  // It may have replaced that value in turn, and must not leave the key empty.
+  CHECK_FALSE(suppressed({sibling(b)}));
+  again.receipts.clear();
+  CHECK(suppressed({sibling(b)}));
+}
+
+TEST_CASE("records that have lapsed are not kept late") {
+  const Sibling replaced = named(a, "order-1");
+  const std::uint64_t end = date_of(replaced) + remains_time;
+  CHECK(late_records({}, {replaced}, end - 1).value().entry.expires == end);
+  CHECK_FALSE(late_records({}, {replaced}, end));
+}
+
 TEST_CASE("writes without an idempotency key are never taken for each other") {
   CHECK_FALSE(found({sibling(a)}, sibling(b)));
 }

@@ -90,6 +90,19 @@ TEST_CASE("a frame asks for a durability, and for the disk if it does not say") 
   CHECK(read->frame.names == order.frame.names);
 }
 
+TEST_CASE("a frame names its write without a context, and the vote reports what that missed") {
+  ApplyOrder order;
+  CHECK_FALSE(decode_apply(received(encode(order)))->unconditional);
+  order.unconditional = dot(n1, 7);
+  CHECK(decode_apply(received(encode(order)))->unconditional == dot(n1, 7));
+  const DotSet seen{dot(n0, 3), dot(n1, 5)};
+  DotSet reported;
+  CHECK(decode_apply_reply(encode_apply_reply(Status(), 1), &reported));
+  CHECK(reported.empty());
+  CHECK(decode_apply_reply(encode_apply_reply(Status(), 1, 0, seen), &reported));
+  CHECK(reported == seen);
+}
+
 TEST_CASE("the answer to a write says how many primaries have it") {
   Written written;
   written.acknowledged = 3;

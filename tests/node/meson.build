@@ -33,6 +33,7 @@ suites += {'node': [
     'scrub_test.cpp',
     'trace_test.cpp',
     'write_terms_test.cpp',
+    'write_order_test.cpp',
     'clock_log_test.cpp',
     'clock_sim_test.cpp',
     'resource_faults_test.cpp',

@@ -297,6 +297,49 @@ TEST_CASE("a corrupt log is repaired at start, but only if there are other repli
   }
 }
 
+TEST_CASE("a repaired replica keeps no value that its own last writes replaced", "[upkeep]") {
+  Nodes t(3);
+  t.fill(10);
+  t.cluster.kill(n2);
+  t.cluster.kill(n3);
+  t.pass(3s);
+  t.model["1"] = "new";
+  t.model["2"] = "absent";
+  const kv::Put put{{"b", "1"}, SharedBytes(std::string("new")), "text/plain", {}, 1, {}};
+  REQUIRE(t.run(t.cluster.put(n1, put, 3s)).has_value());
+  REQUIRE(t.run(t.cluster.remove(n1, kv::Remove{{"b", "2"}, {}, 1, {}}, 3s)).has_value());
+  t.pass(1s);
+  t.stop_flushed();
+  for (const std::string& path : t.first.files(DiskProbe::data, ""))
+    if (path.find("/manifest-") != std::string::npos) t.first.disk().flip(path, 20);
+  t.cluster.start(n2);
+  t.cluster.start(n3);
+  t.start(n1);
+  REQUIRE(t.first.disk().exists("/data0/data/lost"));
+  t.pass(10s);
+  for (const NodeId node : {n1, n2, n3}) CHECK(t.wrong(node, 1) == 0);
+  CHECK(t.cluster.wait(1min, [&] { return t.cluster.whole(); }));
+
+  const auto marks = [&t] {
+    std::size_t count = 0;
+    t.cluster.kill(n1);
+    t.cluster.offline_data(n1, [&count](engine::Db& db, const std::string&) {
+      const std::string prefix = kv::unverified_prefix();
+      const auto rows = db.scan(kv::clocks_table, {prefix, kv::prefix_end(prefix)});
+      for (rows->seek_to_first(); rows->valid(); rows->next()) ++count;
+    });
+    t.start(n1);
+    return count;
+  };
+  // A member that is down may hold a hint.
+  t.cluster.kill(n3);
+  t.pass(3min);
+  CHECK(marks() == 1);
+  t.start(n3);
+  t.pass(3min);
+  CHECK(marks() == 0);
+}
+
 TEST_CASE("a node with corrupt metadata gets it from the other members", "[upkeep]") {
   Nodes t(3);
   t.fill(3);

@@ -81,10 +81,10 @@ bool WriteLedger::remove(NodeId machine, Entry& entry) {
   const auto removed = await_answer(
       cluster_, cluster_.remove(machine, ledger_key(entry.key), entry.context, ledger_timeout));
   entry.expected = removed ? Expected::absent : Expected::either;
+  entry.put_copies.reset();
+  if (removed && !removed->existed && !entry.replicated) entry.put_copies = entry.copies;
   entry.copies = removed ? removed->primaries : 0;
   entry.replicated = false;
-  // A delete whose coordinator never saw the write keeps no record of its idempotency key.
-  if (removed && !removed->existed) entry.idempotent = false;
   return removed.has_value();
 }
 
@@ -101,6 +101,8 @@ void WriteLedger::lose_disks(const std::set<NodeId>& nodes,
     const std::size_t copies = entry.replicated ? replicas.size() : entry.copies;
     // Too few primaries leave the rest to hints, which any of the lost nodes may have held.
     if (copies <= lost) entry.expected = Expected::either;
+    if (!entry.replicated && entry.put_copies && *entry.put_copies <= lost)
+      entry.idempotent = false;
   }
 }
 

@@ -4,6 +4,7 @@
 #include "tests/node/sim_cluster.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ class WriteLedger {
     std::uint64_t founding = 0;
     Expected expected = Expected::present;
     unsigned copies = 0;  // primaries that acknowledged the last operation
+    // After a delete whose coordinator lacked the put: the primaries that had its idempotency key.
+    std::optional<unsigned> put_copies{};
     bool replicated = false;
     std::uint64_t ttl_seconds = 0;
     bool idempotent = false;

@@ -339,7 +339,9 @@ TEST_CASE("who comes back replaces and deletes what was written while it was awa
       s.heal();
     for (int key = 0; key < keys; ++key) {
       const std::string name = std::to_string(key);
-      REQUIRE((key % 2 == 0 ? s.put(s.any(), name, "new") : s.remove(s.any(), name)));
+      // With w=1, no vote reports what the coordinator has missed.
+      const unsigned w = key % 4 == 0 ? 1 : 2;
+      REQUIRE((key % 2 == 0 ? s.put(s.any(), name, "new", {.w = w}) : s.remove(s.any(), name)));
     }
     for (int key = 0; key < keys; ++key)
       CHECK(s.agreed(std::to_string(key)) == (key % 2 == 0 ? Values{"new"} : Values{}));

@@ -8,6 +8,7 @@
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/targets.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -121,9 +122,16 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
   for (const Place& place : places) co_await carry_out(batch, *place.item, *place.response);
 }
 
+/// By the properties of the key's bucket.
+bool is_strict(const Services& services, const kv::KeyName& name) {
+  std::shared_ptr<const cluster::View> view = services.metadata.view();
+  const unsigned pw = view->bucket(name.bucket).pw;
+  return pw > 0 && kv::is_strict_write(pw, kv::place(std::move(view), name).replicas.writes.size());
+}
+
 /// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
-/// or is wrong: carry_out() tells that. A write with an idempotency key first reads from other
-/// replicas, so the Batcher bounds how many of those run at once.
+/// or is wrong: carry_out() tells that. A write with an idempotency key, or a strict one, first
+/// reads from other replicas, so the Batcher bounds how many of those run at once.
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
   if (kv::check_name(item.name) || is_strong_bucket(batch.services, item.name.bucket))
@@ -134,6 +142,8 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   auto* const put = std::get_if<kv::Put>(&order->operation);
   auto* const remove = std::get_if<kv::Remove>(&order->operation);
   if (!(put != nullptr ? put->terms : remove->terms).idempotency_key.empty()) return std::nullopt;
+  if (!(put != nullptr ? put->context : remove->context) && is_strict(batch.services, item.name))
+    return std::nullopt;
   return put != nullptr ? kv::Write(std::move(*put)) : kv::Write(std::move(*remove));
 }
 

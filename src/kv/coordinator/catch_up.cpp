@@ -2,6 +2,7 @@
 
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/targets.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
@@ -68,8 +69,9 @@ Asked ask_others(const Collaborators& with, const Placed& placed, FetchOrder ord
   return asked;
 }
 
-Task<Outcome<void>> merge_others(Collaborators with, Placed placed, std::size_t enough,
-                                 Instant deadline) {
+Task<Outcome<DotSet>> merge_others(Collaborators with, Placed placed, Lookup lookup,
+                                   Instant deadline) {
+  std::size_t enough = quorum_size(0, placed.replicas.reads.size());
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
@@ -82,7 +84,8 @@ Task<Outcome<void>> merge_others(Collaborators with, Placed placed, std::size_t 
   Asked open = ask_others(with, placed, std::move(order), digest(here->object), deadline, answers);
   // What only those have that are away cannot be learnt now; two attempts are then shown as one.
   auto told = static_cast<std::size_t>(std::ranges::count(placed.replicas.reads, with.self));
-  enough = std::min(enough, told + open.replicas);
+  if (lookup == Lookup::reachable) enough = std::min(enough, told + open.replicas);
+  DotSet contexts;
   Instant until = deadline;
   while (told < enough ? open.replicas > 0 : open.stand_ins > 0) {
     const Instant now = with.loop.clock().now();
@@ -92,6 +95,8 @@ Task<Outcome<void>> merge_others(Collaborators with, Placed placed, std::size_t 
     if (!answer) co_return too_late(told, enough, false);
     --(answer->kept ? open.stand_ins : open.replicas);
     if (!answer->fetched) continue;
+    // Even with equal digests: it may know of a delete that other replicas lack.
+    contexts.add(answer->fetched->context);
     if (std::optional<Object>& object = answer->fetched->object) {
       Frame frame{std::move(object->live), std::move(answer->fetched->context), {}};
       AddressedFrame news{placed.arc, placed.data_key, std::move(frame), placed.view->epoch()};
@@ -101,13 +106,13 @@ Task<Outcome<void>> merge_others(Collaborators with, Placed placed, std::size_t 
     if (!answer->kept) ++told;
   }
   if (told < enough) co_return quorum_not_met(told, enough, false);
-  co_return Outcome<void>();
+  co_return contexts;
 }
 
-using Outcomes = Inbox<Outcome<void>>;
+using Outcomes = Inbox<Outcome<DotSet>>;
 
-Task<void> tell(Task<Outcome<void>> merging, std::shared_ptr<Outcomes> ended) {
-  Outcome<void> outcome = co_await std::move(merging);
+Task<void> tell(Task<Outcome<DotSet>> merging, std::shared_ptr<Outcomes> ended) {
+  Outcome<DotSet> outcome = co_await std::move(merging);
   ended->send(std::move(outcome));
 }
 
@@ -115,12 +120,12 @@ Task<void> tell(Task<Outcome<void>> merging, std::shared_ptr<Outcomes> ended) {
 
 // What others tell is merged on this node's disk, which may stand still for longer than anybody
 // waits. So that goes on by itself.
-Task<Outcome<void>> catch_up(Collaborators with, const Placed& placed, std::size_t enough,
-                             Instant deadline) {
+Task<Outcome<DotSet>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
+                               Instant deadline) {
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
-  with.nursery.spawn(tell(merge_others(with, placed, enough, deadline), ended));
-  std::optional<Outcome<void>> outcome = co_await ended->next(deadline);
-  if (!outcome) co_return too_late(0, enough, false);
+  with.nursery.spawn(tell(merge_others(with, placed, lookup, deadline), ended));
+  std::optional<Outcome<DotSet>> outcome = co_await ended->next(deadline);
+  if (!outcome) co_return too_late(0, quorum_size(0, placed.replicas.reads.size()), false);
   co_return std::move(*outcome);
 }
 

@@ -32,6 +32,22 @@ bool has_room(const Group& group, const PendingWrite& write, std::size_t bytes) 
          std::ranges::none_of(group.writes, same_key);
 }
 
+/// The outcome of a repeated write, whose first round had its quorum and found a value.
+Outcome<Written> after_first_round(Outcome<Written> outcome) {
+  if (outcome) {
+    outcome->existed = true;
+    return outcome;
+  }
+  const Failure cause = outcome.error();
+  Failure failure = cause.code == FailureCode::timeout
+                        ? too_late(cause.acknowledged, cause.needed, true)
+                        : quorum_not_met(cause.acknowledged, cause.needed, true);
+  failure.detail =
+      "the write took effect, but may not have replaced an earlier value: retry it, or read the "
+      "key";
+  return failure;
+}
+
 }  // namespace
 
 Waiter::Waiter(std::span<WritePtr> all, Timer& to_wake, Instant first_alarm)
@@ -65,6 +81,7 @@ void PendingWrite::await_step() {
 void PendingWrite::finish(Outcome<Written> result) {
   if (phase == Phase::done) return;
   enter(Phase::done, Instant::max());
+  if (repeats) result = after_first_round(std::move(result));
   outcome.emplace(std::move(result));
   Waiter* const waiting = std::exchange(waiter, nullptr);
   if (waiting != nullptr && --waiting->open == 0) waiting->timer.wake();
@@ -73,6 +90,8 @@ void PendingWrite::finish(Outcome<Written> result) {
 WritePtr PendingWrite::successor() {
   WritePtr next = std::make_shared<PendingWrite>(order, deadline, from_peer);
   next->slack = slack;
+  next->lookup = lookup;
+  next->repeats = repeats;
   next->local = local;
   next->journey = journey;
   next->slot = slot;

@@ -68,8 +68,12 @@ struct PendingWrite {
   // Plan and route.
   Placed placed;
   WriteDemands demands;
+  Lookup lookup = Lookup::none;
   CoordinatorChoice choice;
   std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
+  DotSet also_replaces;                    ///< For LocalWrite::also_replaces.
+  /// It has taken effect once, and missed a value. This node carries it out again, under a new dot.
+  bool repeats = false;
 
   // Commit and replicate.
   Coordinated local;

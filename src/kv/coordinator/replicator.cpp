@@ -17,6 +17,7 @@ void Replicator::add(const WritePtr& write) {
   order.n = placed.arc.n;
   order.frame = std::move(write->local.frame);
   order.durability = write->demands.durability;
+  if (write->lookup == Lookup::votes) order.unconditional = write->local.dot;
   write->frame = encode(order);
   write->local.frame = std::move(order.frame);
   const std::size_t bytes = write->frame.meta.size() + write->frame.attachment_size();
@@ -40,7 +41,9 @@ Task<void> Replicator::send(Group group) {
       continue;
     }
     if (replies) with_.statistics.latency[Operation::put][Stage::replica].record(time);
-    Answer answer{replica, replies ? decode_apply_reply((*replies)[i]) : Status(replies.error())};
+    Answer answer{replica, {}};
+    answer.status =
+        replies ? decode_apply_reply((*replies)[i], &answer.context) : Status(replies.error());
     answer.time = time;
     if (answer.status || answer.status.error().code == ErrorCode::stale_epoch)
       listener_(write, answer);

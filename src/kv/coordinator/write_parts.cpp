@@ -67,7 +67,10 @@ Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& 
 void Tally::take(const Answer& answer) {
   here_ = here_ || answer.node == self_;
   if (!answer.early) std::erase(waited_for_, answer.node);
-  if (answer.status) return quorum_.acknowledge(answer.node);
+  if (answer.status) {
+    if (!answer.context.empty()) missed_.add(answer.context);
+    return quorum_.acknowledge(answer.node);
+  }
   stale_ = stale_ || answer.status.error().code == ErrorCode::stale_epoch;
   // What a node keeps that is no member any more goes with it.
   const bool lasts = answer.holder && !(removed_ && *answer.holder == self_);

@@ -20,6 +20,7 @@ struct Answer {
   std::optional<NodeId> holder{};  ///< Who has a hint for the node, which has not taken it.
   Duration time{};                 ///< That it took.
   bool early = false;              ///< Only of the holder: the node may still take it itself.
+  DotSet context{};                ///< As FrameResult::context.
 };
 
 /// How the answers to one write add up.
@@ -36,10 +37,13 @@ class Tally {
   /// The other nodes that have not answered.
   const std::vector<NodeId>& waited_for() const { return waited_for_; }
   const JointQuorum& quorum() const { return quorum_; }
+  /// The contexts of the votes that reported a value which the write has missed; empty if none did.
+  const DotSet& missed() const { return missed_; }
 
  private:
   JointQuorum quorum_;
   std::vector<NodeId> waited_for_;
+  DotSet missed_;
   NodeId self_;
   bool removed_;       // this node, from the cluster
   bool here_ = false;  // durable on this node

@@ -1,5 +1,6 @@
 #include "kv/coordinator/write_pipeline.hpp"
 
+#include "base/check.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/catch_up.hpp"
 #include "kv/flow/epochs.hpp"
@@ -127,7 +128,7 @@ void WritePipeline::flush() {
   const bool in_doubt = !local_.empty() && with_.clocks.in_doubt();
   std::vector<WritePtr> unprepared;
   for (WritePtr& write : local_) {
-    const bool ready = !in_doubt && write->order.terms.idempotency_key.empty() &&
+    const bool ready = !in_doubt && !reads_first(write->lookup) &&
                        write->placed.replicas.contains(with_.self) && !looks_first(*write);
     if (ready)
       queue_commit(std::move(write));
@@ -146,25 +147,29 @@ void WritePipeline::flush() {
 
 void WritePipeline::plan(const WritePtr& write, bool first) {
   WriteOrder& order = write->order;
-  write->placed = place(with_.metadata.view(), order.name);
+  const Placed before = std::exchange(write->placed, place(with_.metadata.view(), order.name));
   const Placed& placed = write->placed;
+  // What the votes reported holds only for the same generation of the bucket.
+  if (write->repeats && placed.data_key != before.data_key)
+    return write->finish(writing::stale_epoch(order.epoch, true));
   if (first && !placed.replicas.writes.empty() && placed.replicas.writes.front() == with_.self)
     load_.write(placed.arc);
   const bool strong = placed.view->strong(order.name.bucket) != nullptr;
   const Epoch changed = placed.view->changed_at(placed.arc.arc);
-  if (write->from_peer) {
+  if (write->from_peer && !write->repeats) {
     if (strong || order.epoch < changed || !placed.replicas.contains(with_.self))
       return write->finish(writing::stale_epoch(order.epoch, false));
   } else {
     if (strong) return write->finish(strong_bucket(order.name.bucket));
     order.epoch = changed;  // which the coordinator must have reached
-    order.last_resort = false;
+    order.last_resort = write->repeats;
   }
   if (const auto wrong = check_sizes(order, *placed.bucket)) return fail(write, *wrong);
   const Outcome<WriteDemands> demands =
       settle_terms(order.w, order.terms, *placed.bucket, placed.replicas.writes.size());
   if (!demands) return write->finish(demands.error());
   write->demands = *demands;
+  write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
   Outcome<std::vector<NodeId>> nodes = candidates(*write);
   if (!nodes) return write->finish(nodes.error());
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
@@ -174,14 +179,14 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
 Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise) {
   Task<bool> reached = reach_epoch(with_.metadata, with_.loop.clock(), epoch, write->deadline);
   if (co_await std::move(reached))
-    plan(write, write->from_peer);
+    plan(write, write->from_peer && !write->repeats);
   else
     write->finish(std::move(otherwise));
 }
 
 /// Who may coordinate, best first. A write that cannot succeed fails here and leaves no trace.
 Outcome<std::vector<NodeId>> WritePipeline::candidates(const writing::PendingWrite& write) {
-  if (write.from_peer) return std::vector<NodeId>{with_.self};
+  if (write.from_peer || write.repeats) return std::vector<NodeId>{with_.self};
   const Reachable reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
   const WriteDemands& demands = write.demands;
   std::vector<NodeId> nodes =
@@ -204,7 +209,7 @@ Outcome<std::vector<NodeId>> WritePipeline::candidates(const writing::PendingWri
 bool WritePipeline::route(const WritePtr& write) {
   const std::optional<NodeId> coordinator = write->choice.current();
   if (!coordinator) return false;
-  if (!write->from_peer) write->order.last_resort = write->choice.last_resort();
+  if (!write->from_peer && !write->repeats) write->order.last_resort = write->choice.last_resort();
   if (*coordinator == with_.self)
     local_.push_back(write);
   else if (write->order.terms.idempotency_key.empty())
@@ -223,18 +228,21 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
 }
 
 /// None of the key's replicas can coordinate, so this node stands in (R11). Not for replicas that
-/// are up and full: readers ask them, and would not find the write.
+/// are up and full: readers ask them, and would not find the write. Nor for a write that must
+/// read from a majority of them.
 void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failure) {
-  const bool stands_in = write->demands.sloppy && !writing::is_stale(failure) &&
-                         !writing::is_full(failure) && !write->placed.replicas.contains(with_.self);
+  const bool stands_in = write->demands.sloppy && write->lookup != Lookup::majority &&
+                         !writing::is_stale(failure) && !writing::is_full(failure) &&
+                         !write->placed.replicas.contains(with_.self);
   if (!stands_in) return fail(write, failure);
   local_.push_back(write);
   schedule_flush();
 }
 
-/// A client's write that is only stale starts again at the next epoch.
+/// A client's write that is only stale starts again at the next epoch, and so does a repeat.
 void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
-  if (write->from_peer || !writing::is_stale(failure)) return write->finish(failure);
+  const bool for_origin = write->from_peer && !write->repeats;
+  if (for_origin || !writing::is_stale(failure)) return write->finish(failure);
   with_.nursery.spawn(plan_at(write, write->placed.view->epoch() + 1, failure));
 }
 
@@ -281,7 +289,7 @@ Task<void> WritePipeline::forward(writing::Group group) {
 /// The write replaces what is there, and this node may not have that yet.
 bool WritePipeline::looks_first(const writing::PendingWrite& write) const {
   const auto reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
-  return !write.order.context && with_.homes.behind(write.placed.arc, reachable);
+  return !write.order.context && !write.repeats && with_.homes.behind(write.placed.arc, reachable);
 }
 
 Task<void> WritePipeline::prepare(WritePtr write) {
@@ -291,19 +299,18 @@ Task<void> WritePipeline::prepare(WritePtr write) {
       !valid)
     co_return write->finish(valid.error());
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
-  const std::size_t majority = quorum_size(0, placed.replicas.reads.size());
   if (!placed.replicas.contains(with_.self)) {
     LocalObject held = co_await held_elsewhere(with_, placed, deadline);
     write->elsewhere = std::make_unique<LocalObject>(std::move(held));
-  } else if (!write->order.terms.idempotency_key.empty()) {
-    // An earlier attempt may have gone through another node.
-    const Outcome<void> caught_up = co_await catch_up(with_, placed, majority, deadline);
-    if (!caught_up) co_return reroute(write, caught_up.error());
+  } else if (reads_first(write->lookup)) {
+    Outcome<DotSet> contexts = co_await catch_up(with_, placed, write->lookup, deadline);
+    if (!contexts) co_return reroute(write, contexts.error());
+    write->also_replaces = std::move(*contexts);
   } else if (looks_first(*write)) {
     if (!write->order.last_resort) co_return reroute(write, writing::still_behind());
-    // A replica that is late is left out: then there is one more sibling, and nothing is lost.
+    // A replica that is late is left out: then its vote tells, and nothing is lost.
     const Instant until = std::min(deadline, with_.loop.clock().now() + look_first_timeout);
-    static_cast<void>(co_await catch_up(with_, placed, majority, until));
+    static_cast<void>(co_await catch_up(with_, placed, Lookup::reachable, until));
   }
   queue_commit(std::move(write));
   schedule_flush();
@@ -330,6 +337,7 @@ void WritePipeline::commit(writing::Group group) {
     local->deadline = write->deadline;
     local->time = time;
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
+    local->also_replaces = write->also_replaces;
     if (write->elsewhere) local->elsewhere = std::move(*std::exchange(write->elsewhere, nullptr));
     locals.push_back(std::move(*local));
     write->enter(writing::Phase::committing, write->deadline);
@@ -400,9 +408,25 @@ void WritePipeline::complete(const WritePtr& write) {
     write->await_step();
     return with_.nursery.spawn(renew(write));
   }
+  if (outcome && write->lookup == Lookup::votes && !write->tally->missed().empty())
+    return repeat(write);
   if (outcome && outcome->siblings > 1) with_.statistics.siblings_created.add();
   if (outcome && outcome->primaries < outcome->acknowledged) with_.statistics.sloppy_writes.add();
   write->finish(std::move(outcome));
+}
+
+/// A replica of the quorum has a value that this node had missed. The write is carried out again
+/// over all that such replicas have seen. Merely removing their values would let concurrent puts
+/// remove each other.
+void WritePipeline::repeat(const WritePtr& write) {
+  check(!write->repeats && !write->order.context);
+  with_.statistics.repeated_writes.add();
+  const WritePtr again = write->successor();
+  again->repeats = true;
+  again->placed = write->placed;
+  again->also_replaces = write->tally->missed();
+  again->also_replaces.add(write->local.dot);
+  plan(again, false);
 }
 
 /// A replica refused because of the epoch, so the key has other replicas by now. They get the write

@@ -23,7 +23,8 @@ struct WriteResult {
 /// The writes of one event loop. The first reachable primary coordinates a write: it makes it
 /// durable, sends it to the other replicas at the same time, and responds when enough have it,
 /// itself or not (rules R4, R5, R9). If the cluster changes meanwhile, the write continues under
-/// the new epoch.
+/// the new epoch. A write without a context also replaces what its coordinator has missed: see
+/// Lookup.
 ///
 /// Every write passes the same stages: plan, route, prepare, commit, replicate and complete. Writes
 /// that reach a stage in the same turn of the loop pass it as a group, whether they belong to one
@@ -69,6 +70,7 @@ class WritePipeline {
   void replicate(const WritePtr& write, Instant now);
   void on_answer(const WritePtr& write, const writing::Answer& answer);
   void complete(const WritePtr& write);
+  void repeat(const WritePtr& write);
   Task<void> renew(WritePtr write);
 
   HintCollaborators with_;

@@ -50,6 +50,18 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
   return demands;
 }
 
+Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
+  // A repeated write could show strict readers a replaced value again.
+  if (!order.context && is_strict_write(demands.pw, placed.replicas.writes.size()))
+    return Lookup::majority;
+  // An earlier attempt may have gone through another node.
+  if (!order.terms.idempotency_key.empty()) return Lookup::reachable;
+  // With require_context the write was accepted because there was nothing to replace.
+  const bool repeatable = !order.context && !placed.bucket->require_context;
+  return repeatable && demands.w > 1 && placed.view->feature_level() >= 3 ? Lookup::votes
+                                                                          : Lookup::none;
+}
+
 engine::Durability on_disk(cluster::Durability durability) {
   switch (durability) {
     case cluster::Durability::memory:

@@ -5,10 +5,12 @@
 
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/request.hpp"
 #include "kv/wire/wire.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 namespace ouro::kv {
@@ -28,6 +30,18 @@ struct WriteDemands {
 /// the request's, w is raised to pw: more is promised than was asked, never less.
 Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
                                    const cluster::BucketProperties& bucket, std::size_t replicas);
+
+/// How a write without a context learns of earlier writes that its coordinator has missed.
+enum class Lookup : std::uint8_t {
+  none,       ///< It need not, or cannot: it replaces only what its coordinator holds.
+  votes,      ///< Replicas report them with their votes, and the write is repeated.
+  reachable,  ///< It first reads from a majority, or from as many replicas as can be reached.
+  majority,   ///< It first reads from a majority, and fails without one.
+};
+
+/// Also of a write with a context, which reads first if it has an idempotency key.
+Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands);
+inline bool reads_first(Lookup lookup) { return lookup >= Lookup::reachable; }
 
 /// What the engine must do for it.
 engine::Durability on_disk(cluster::Durability durability);

@@ -157,8 +157,9 @@ void HintTaker::add(AddressedFrame told, std::size_t place, std::vector<Part>& p
 Task<void> HintTaker::take_part(Part part, std::shared_ptr<Inbox<Taken>> taken) {
   Taken some{{}, std::move(part.places), {}};
   for (const AddressedFrame& told : part.frames) some.arcs.push_back(told.arc);
-  some.statuses =
+  std::vector<FrameResult> results =
       co_await parts_.homes.apply_all(std::move(part.frames), engine::Durability::memory);
+  for (FrameResult& result : results) some.statuses.push_back(std::move(result.status));
   // What is damaged is this node's disk and not the row: its keeper must keep it.
   for (Status& status : some.statuses)
     if (!status && status.error().code == ErrorCode::corruption)

@@ -28,16 +28,21 @@ void merge_live(Object& local, const DotSet& seen, const Frame& frame, Change& c
   auto theirs = frame.live.begin();
   while (mine != local.live.end() || theirs != frame.live.end()) {
     if (theirs == frame.live.end() || (mine != local.live.end() && mine->dot < theirs->dot)) {
-      if (frame.context.contains(mine->dot))
+      if (frame.context.contains(mine->dot)) {
         ++change.discarded;
-      else
+        if (has_idempotency_records(*mine)) change.replaced.push_back(std::move(*mine));
+      } else {
         merged.push_back(std::move(*mine));
+      }
       ++mine;
     } else if (mine == local.live.end() || theirs->dot < mine->dot) {
       // Seen and not live: dead here. So an old frame needs no special care.
-      if (!seen.contains(theirs->dot) && !local.rest.contains(theirs->dot)) {
+      const bool is_new = !seen.contains(theirs->dot);
+      if (is_new && !local.rest.contains(theirs->dot)) {
         merged.push_back(*theirs);
         change.object_changed = true;
+      } else if (is_new && has_idempotency_records(*theirs)) {
+        change.replaced.push_back(*theirs);
       }
       ++theirs;
     } else {

@@ -32,6 +32,9 @@ struct Change {
   std::vector<Dot> learned;     ///< Dots new to the clock, sorted: entries of the dot log.
   std::size_t discarded = 0;    ///< Values that were live here and are not any more.
   std::size_t cut = 0;          ///< Values that were dropped because a record has no room for them.
+  /// The values with idempotency records that were discarded, or that were new and known to be
+  /// dead. See late_records() in retries.hpp.
+  std::vector<Sibling> replaced;
 };
 
 /// Takes in a frame. Frames may come late, twice and in any order, and all replicas that got the

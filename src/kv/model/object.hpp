@@ -60,6 +60,10 @@ inline std::uint64_t date_of(const Sibling& sibling) {
   return sibling.stamp.microseconds() - sibling.stamp_lead;
 }
 
+inline bool has_idempotency_records(const Sibling& sibling) {
+  return !sibling.idempotency_key.empty() || !sibling.receipts.empty();
+}
+
 /// Of two copies with one dot: has `theirs` ended, and `mine` not yet? Then it takes its place, so
 /// that what one reader was told to be gone is shown to no other.
 inline bool has_ended_first(const Sibling& theirs, const Sibling& mine) {

@@ -4,6 +4,7 @@
 #include "kv/model/shown.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -11,6 +12,15 @@ namespace ouro::kv {
 namespace {
 
 constexpr std::uint64_t second = 1'000'000;
+
+/// The idempotency key of a hidden entry that late_records() made beside a value. No delete stands
+/// behind such an entry, so it suppresses other attempts only as a value would. With the power of a
+/// delete, attempts that replaced each other in a cycle could leave no value at all.
+constexpr std::string_view beside_value_key = " late records";
+
+bool stands_beside_value(const Sibling& entry) {
+  return entry.removed && entry.idempotency_key == beside_value_key;
+}
 
 Receipt receipt_of(const Sibling& value) {
   const std::uint64_t time =
@@ -38,13 +48,75 @@ bool is_written_anew(const Sibling& value, const Sibling& by, std::uint64_t now)
 /// Does a receipt that `by` has for another attempt at `value` hold for this one too?
 bool replaces(const Sibling& by, const Receipt& receipt, const Sibling& value, std::uint64_t now) {
   // Who tries again after all that time writes anew: remains may lie there for longer.
-  if (by.removed) return !is_written_anew(value, by, now);
+  if (by.removed && !stands_beside_value(by)) return !is_written_anew(value, by, now);
   // Two values may each have come after another attempt at the other: then the later one stays.
   if (later(by, value)) return true;
   // A value without receipts replaces nothing in turn, so its stamp, which may be wrong, need not
   // decide.
   return value.receipts.empty() && receipt.time != Receipt::lapsed &&
          !is_written_anew(value, by, now);
+}
+
+/// Appends the receipts that `sibling` carries, and its own if `own`.
+void append_receipts(const Sibling& sibling, bool own, std::uint64_t now,
+                     std::vector<Receipt>& receipts) {
+  const std::size_t first = receipts.size();
+  receipts.insert(receipts.end(), sibling.receipts.begin(), sibling.receipts.end());
+  if (own && !sibling.idempotency_key.empty() && !stands_beside_value(sibling))
+    receipts.push_back(receipt_of(sibling));
+  if (!has_lapsed(sibling, now)) return;
+  for (std::size_t i = first; i < receipts.size(); ++i) receipts[i].time = Receipt::lapsed;
+}
+
+/// Sorts the receipts, oldest first, and drops duplicates and those that a key no longer keeps.
+void evict(std::vector<Receipt>& receipts, std::uint64_t now) {
+  std::ranges::sort(receipts, {}, [](const Receipt& r) { return std::tuple(r.time, r.dot); });
+  const auto again = std::ranges::unique(receipts, {}, &Receipt::dot);
+  receipts.erase(again.begin(), again.end());
+  const auto recent = std::ranges::count_if(
+      receipts, [now](const Receipt& r) { return r.time + receipt_seconds >= now / second; });
+  const std::size_t most =
+      std::clamp(static_cast<std::size_t>(recent), receipts_least, receipts_max);
+  if (receipts.size() > most)
+    receipts.erase(receipts.begin(), receipts.end() - static_cast<std::ptrdiff_t>(most));
+}
+
+bool has_receipt_of(const std::vector<Receipt>& receipts, const Dot& dot) {
+  // From the back, where the receipt of the preceding write is.
+  return std::any_of(receipts.rbegin(), receipts.rend(),
+                     [&dot](const Receipt& receipt) { return receipt.dot == dot; });
+}
+
+/// The receipts of `replaced` that `live` lacks and has room for.
+std::vector<Receipt> missing_receipts(const std::vector<Sibling>& live,
+                                      const std::vector<Sibling>& replaced, std::uint64_t now) {
+  std::vector<Receipt> missing;
+  for (const Sibling& value : replaced) {
+    // Whoever made the value's own receipt had the value, and took over all that it carried.
+    const auto knows = [&](const Sibling& by) { return has_receipt_of(by.receipts, value.dot); };
+    if (end_of_remains(value) > now && std::ranges::none_of(live, knows))
+      append_receipts(value, true, now, missing);
+  }
+  if (missing.empty()) return missing;
+  std::vector<Receipt> kept;
+  // No earlier than the time by which any coordinator evicted, whatever this node's clock says.
+  std::uint64_t latest = now;
+  for (const Sibling& sibling : live) {
+    append_receipts(sibling, false, now, kept);
+    latest = std::max(latest, sibling.stamp.microseconds());
+  }
+  std::erase_if(missing, [&](const Receipt& receipt) {
+    const auto same_write = [&receipt](const Receipt& known) {
+      return known.dot == receipt.dot ||
+             (known.key == receipt.key && known.time != Receipt::lapsed);
+    };
+    return receipt.time == Receipt::lapsed || std::ranges::any_of(kept, same_write) ||
+           std::ranges::find(live, receipt.dot, &Sibling::dot) != live.end();
+  });
+  kept.insert(kept.end(), missing.begin(), missing.end());
+  evict(kept, latest);
+  std::erase_if(missing, [&](const Receipt& each) { return !has_receipt_of(kept, each.dot); });
+  return missing;
 }
 
 }  // namespace
@@ -88,24 +160,9 @@ std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const
 std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet& covered,
                                   std::uint64_t now) {
   std::vector<Receipt> receipts;
-  for (const Sibling& sibling : live) {
-    if (!covered.contains(sibling.dot)) continue;
-    const std::size_t first = receipts.size();
-    receipts.insert(receipts.end(), sibling.receipts.begin(), sibling.receipts.end());
-    if (!sibling.idempotency_key.empty()) receipts.push_back(receipt_of(sibling));
-    if (!has_lapsed(sibling, now)) continue;
-    for (std::size_t i = first; i < receipts.size(); ++i) receipts[i].time = Receipt::lapsed;
-  }
-  // Siblings have some in common.
-  std::ranges::sort(receipts, {}, [](const Receipt& r) { return std::tuple(r.time, r.dot); });
-  const auto again = std::ranges::unique(receipts, {}, &Receipt::dot);
-  receipts.erase(again.begin(), again.end());
-  const auto recent = std::ranges::count_if(
-      receipts, [now](const Receipt& r) { return r.time + receipt_seconds >= now / second; });
-  const std::size_t most =
-      std::clamp(static_cast<std::size_t>(recent), receipts_least, receipts_max);
-  if (receipts.size() > most)
-    receipts.erase(receipts.begin(), receipts.end() - static_cast<std::ptrdiff_t>(most));
+  for (const Sibling& sibling : live)
+    if (covered.contains(sibling.dot)) append_receipts(sibling, true, now, receipts);
+  evict(receipts, now);
   return receipts;
 }
 
@@ -121,6 +178,33 @@ std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now)
   std::uint64_t end = now + remains_time;
   for (const Sibling& sibling : live) end = std::max(end, end_of_remains(sibling));
   return end;
+}
+
+std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
+                                        const std::vector<Sibling>& replaced, std::uint64_t now) {
+  std::vector<Receipt> receipts = missing_receipts(live, replaced, now);
+  if (receipts.empty()) return std::nullopt;
+  const bool deleted = std::ranges::all_of(live, &Sibling::removed);
+  LateRecords late;
+  Sibling& entry = late.entry;
+  entry.removed = true;
+  if (!deleted) entry.idempotency_key = beside_value_key;
+  // The earliest stamp, so that it suppresses no attempt that any one of its sources would not.
+  entry.stamp = replaced.front().stamp;
+  const auto take_over = [&entry](const Sibling& source) {
+    entry.stamp = std::min(entry.stamp, source.stamp);
+    entry.expires = std::max(entry.expires, end_of_remains(source));
+  };
+  for (const Sibling& value : replaced) take_over(value);
+  for (const Sibling& hidden : live) {
+    if (!deleted && !stands_beside_value(hidden)) continue;
+    take_over(hidden);
+    append_receipts(hidden, true, now, receipts);
+    late.replaces.add(hidden.dot);
+  }
+  evict(receipts, now);
+  entry.receipts = std::move(receipts);
+  return late;
 }
 
 DotSet replaced_attempts(const std::vector<Sibling>& live, std::uint64_t now) {

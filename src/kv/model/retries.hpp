@@ -9,6 +9,10 @@
 // A retry may still miss its first attempt, where that lies on a replica which is cut off. The
 // receipts tell then, when it comes back: what was replaced in one attempt is replaced in all. That
 // may be at any time, so remains stay until all members have been heard (kv/storage/expiry.hpp).
+//
+// A write's context may cover a value that its coordinator never received, so the write cannot
+// carry that value's receipts. Each replica that has the value keeps them instead: see
+// late_records().
 #pragma once
 
 #include "kv/model/object.hpp"
@@ -58,6 +62,17 @@ bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts);
 /// When the remains of a delete at `now` expire: never before those of what it finds in `live`,
 /// which a clock that is behind would otherwise cut short.
 std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now);
+
+/// A hidden entry that keeps receipts which a merge would lose.
+struct LateRecords {
+  Sibling entry;    ///< Without a dot: it is written like a delete, under a new one.
+  DotSet replaces;  ///< The hidden entries whose receipts it has taken over.
+};
+
+/// The receipts of `replaced` (Change::replaced) that `live`, the result of the merge, lacks.
+/// Nothing if all of them have lapsed at `now` or would be evicted, as after nearly every merge.
+std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
+                                        const std::vector<Sibling>& replaced, std::uint64_t now);
 
 /// The values that should be gone: another attempt at the same write was replaced by what is later
 /// in `live`, or by a delete. `now` exposes dates from a clock that was ahead.

@@ -16,6 +16,7 @@ constexpr char stream_tag = 't';
 constexpr char drop_tag = 'd';
 constexpr char stamp_tag = 'h';
 constexpr char halved_tag = 'w';
+constexpr char unverified_tag = 'u';
 constexpr char place_tag = 'b';
 
 void put_arc(std::string& out, ArcId arc) {
@@ -98,6 +99,11 @@ std::string clock_prefix() { return std::string(1, clock_tag); }
 std::string stream_prefix() { return std::string(1, stream_tag); }
 std::string drop_prefix() { return std::string(1, drop_tag); }
 std::string halved_prefix() { return std::string(1, halved_tag); }
+
+std::string unverified_prefix() { return std::string(1, unverified_tag); }
+std::string unverified_key(std::string_view data_key) {
+  return unverified_prefix().append(data_key);
+}
 
 std::string stamp_prefix() { return std::string(1, stamp_tag); }
 

@@ -91,6 +91,11 @@ std::string drop_key(ArcId arc);
 std::string drop_prefix();
 Result<ArcId> parse_drop_key(std::string_view bytes);
 
+/// Table `clocks`, 'u': marks a key that a rebuild kept a value of without knowing what that
+/// replaced (kv/repair/key_verifier.hpp); its value is empty.
+std::string unverified_key(std::string_view data_key);
+std::string unverified_prefix();
+
 /// Table `clocks`, 'h': up to where an event loop may give out stamps; its value is a stamp.
 std::string stamp_key(std::size_t loop);
 std::string stamp_prefix();

@@ -18,6 +18,11 @@ using Reachable = std::function<bool(NodeId)>;
 /// `requested`, or the majority of `replicas` if it is 0.
 std::size_t quorum_size(unsigned requested, std::size_t replicas);
 
+/// Whether a write that needs `pw` of so many replicas is strict, and has others to read from.
+constexpr bool is_strict_write(std::size_t pw, std::size_t replicas) {
+  return replicas > 1 && 2 * pw > replicas;
+}
+
 /// The r or w of a request: what the request says, else the bucket's, where the bucket's 0 means a
 /// majority. Failure invalid_argument if it is not in 1 .. replicas; `name` is "r" or "w".
 Outcome<std::size_t> checked_quorum(std::string_view name, std::optional<unsigned> requested,

@@ -148,17 +148,32 @@ void HomeState::note_minted(ArcState& arc, Dot dot, const std::string& key) {
 /// Replicas may hear of the two in any order, and of the receipt after it was forgotten. So it is a
 /// delete like any other, with a dot of its own: who has that has its effect. Each replica may make
 /// one.
-std::optional<Dot> HomeState::remove_replaced(ArcState& arc, const std::string& key, Object& object,
-                                              DotSet& seen) {
-  const DotSet replaced = replaced_attempts(object.live, parts.clock.wall());
-  if (replaced.empty() || (parts.fence != nullptr && !parts.fence->may_mint())) return std::nullopt;
+Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std::string& key,
+                                                        Object& object, DotSet& seen,
+                                                        const Change& merged) {
+  const WallTime now = parts.clock.wall();
+  std::optional<LateRecords> late;
+  if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, now);
+  DotSet replaced = replaced_attempts(object.live, now);
+  if (!late && replaced.empty()) return std::optional<Dot>();
+  if (parts.fence != nullptr && !parts.fence->may_mint()) {
+    if (!late) return std::optional<Dot>();  // readers are not shown such values meanwhile
+    return Error{ErrorCode::busy, "this boot of the node is not registered yet: try again later"};
+  }
   const std::uint64_t last = std::max(arc.counter, seen.last_counter(parts.self));
-  if (last == counter_max) return std::nullopt;
+  if (last == counter_max) return std::optional<Dot>();
   arc.counter = last + 1;
   const Dot dot{parts.self, arc.counter};
-  coordinate_remove(object, seen, dot, replaced);
+  if (late) {
+    late->entry.dot = dot;
+    coordinate_put(object, seen, std::move(late->entry), late->replaces);
+    replaced.add(replaced_attempts(object.live, now));
+    std::erase_if(object.live, [&](const Sibling& value) { return replaced.contains(value.dot); });
+  } else {
+    coordinate_remove(object, seen, dot, replaced);
+  }
   note_minted(arc, dot, key);
-  return dot;
+  return std::optional(dot);
 }
 
 void HomeState::count(const std::string& data_key, const Object& before, const Object& after,

@@ -126,10 +126,11 @@ struct HomeState {
   /// Removes the recent dots of other keys from `dots`.
   static DotSet without_others(const ArcState& arc, const std::string& key, DotSet dots);
   static void note_minted(ArcState& arc, Dot dot, const std::string& key);
-  /// Takes away what replaced_attempts() names (kv/model/retries.hpp); the dot of that, if there
-  /// was any.
-  std::optional<Dot> remove_replaced(ArcState& arc, const std::string& key, Object& object,
-                                     DotSet& seen);
+  /// After a merge, stores late_records() and takes away what replaced_attempts() names
+  /// (kv/model/retries.hpp). Returns the dot of that change, if there was one. Error busy: the
+  /// merge would lose records that this run may not write yet, and must be given up.
+  Result<std::optional<Dot>> reconcile_retries(ArcState& arc, const std::string& key,
+                                               Object& object, DotSet& seen, const Change& merged);
 
   /// Counts the values that a merge discarded.
   void count(const std::string& data_key, const Object& before, const Object& after,

@@ -59,8 +59,8 @@ Task<void> Homes::coordinate_all(std::vector<LocalWrite> writes, ProgressHandler
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
 
-Task<std::vector<Status>> Homes::apply_all(std::vector<AddressedFrame> frames,
-                                           engine::Durability durability) {
+Task<std::vector<FrameResult>> Homes::apply_all(std::vector<AddressedFrame> frames,
+                                                engine::Durability durability) {
   const ArcId arc = frames.front().arc;
   const WriteDemand demand{std::span<const AddressedFrame>(frames)};
   auto task = home(arc).store->writer().apply_all(std::move(frames), durability);

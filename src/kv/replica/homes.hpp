@@ -37,8 +37,8 @@ class Homes {
   Task<Status> apply(AddressedFrame told, engine::Durability durability = engine::Durability::disk);
   // Of arcs that have one home, the same loop_of() each. At least one. `progress` is called there.
   Task<void> coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress);
-  Task<std::vector<Status>> apply_all(std::vector<AddressedFrame> frames,
-                                      engine::Durability durability);
+  Task<std::vector<FrameResult>> apply_all(std::vector<AddressedFrame> frames,
+                                           engine::Durability durability);
   Task<Status> sync(std::vector<ArcId> arcs);
   std::size_t loop_of(ArcId arc) const { return map_.loop_of(arc); }
   /// Lag::behind(). False where there is no anti-entropy.

@@ -139,7 +139,7 @@ class KeyWriter::WriteGroup final : public Group {
 class KeyWriter::FrameGroup final : public Group {
  public:
   FrameGroup(KeyWriter& writer, std::vector<AddressedFrame> frames, engine::Durability durability)
-      : Group(frames.size()), writer_(writer), frames_(std::move(frames)) {
+      : Group(frames.size()), results(frames.size()), writer_(writer), frames_(std::move(frames)) {
     for (std::size_t i = 0; i < frames_.size(); ++i) {
       Member& member = members[i];
       member.arc = frames_[i].arc;
@@ -155,8 +155,10 @@ class KeyWriter::FrameGroup final : public Group {
     Member& member = members[index];
     const AddressedFrame& told = frames_[index];
     const auto key = member.hold->key();
-    if (!writer_.rules_.merge_frame(told.arc, key, told.frame, member.durability, changes))
-      return false;
+    results[index].context = writer_.rules_.check_frame(told, key);
+    Result<bool> changed =
+        writer_.rules_.merge_frame(told.arc, key, told.frame, member.durability, changes);
+    if (!changed || !*changed) return changed;
     member.repairs = repairs(told, key->second.object, changes.all().back().draft.object);
     return true;
   }
@@ -166,6 +168,8 @@ class KeyWriter::FrameGroup final : public Group {
       if (members[i].status && members[i].repairs)
         writer_.state_.repaired.note(members[i].hold->key()->first, writer_.parts_.clock.wall());
   }
+
+  std::vector<FrameResult> results;  ///< Without their statuses, which the members have.
 
  private:
   KeyWriter& writer_;
@@ -202,21 +206,20 @@ Task<Result<Coordinated>> KeyWriter::coordinate(LocalWrite write) {
   co_return result;
 }
 
-Task<std::vector<Status>> KeyWriter::apply_all(std::vector<AddressedFrame> frames,
-                                               engine::Durability durability) {
+Task<std::vector<FrameResult>> KeyWriter::apply_all(std::vector<AddressedFrame> frames,
+                                                    engine::Durability durability) {
   FrameGroup group(*this, std::move(frames), durability);
   co_await process(group);
-  std::vector<Status> statuses;
-  statuses.reserve(group.members.size());
-  for (Member& member : group.members) statuses.push_back(std::move(member.status));
-  co_return statuses;
+  for (std::size_t i = 0; i < group.members.size(); ++i)
+    group.results[i].status = std::move(group.members[i].status);
+  co_return std::move(group.results);
 }
 
 Task<Status> KeyWriter::apply(AddressedFrame told, engine::Durability durability) {
   std::vector<AddressedFrame> one;
   one.push_back(std::move(told));
-  const std::vector<Status> statuses = co_await apply_all(std::move(one), durability);
-  co_return statuses.front();
+  const std::vector<FrameResult> results = co_await apply_all(std::move(one), durability);
+  co_return results.front().status;
 }
 
 Task<void> KeyWriter::process(Group& group) {

@@ -46,8 +46,8 @@ class KeyWriter {
   /// R6: merges a frame from another replica. Success: its effect is here, and as durable as
   /// `durability` says. Where nothing happened: error stale_epoch if the fence of the arc is past
   /// the frame's epoch, timeout if its turn came too late.
-  Task<std::vector<Status>> apply_all(std::vector<AddressedFrame> frames,
-                                      engine::Durability durability);
+  Task<std::vector<FrameResult>> apply_all(std::vector<AddressedFrame> frames,
+                                           engine::Durability durability);
   /// A group of one.
   Task<Status> apply(AddressedFrame told, engine::Durability durability = engine::Durability::disk);
 

@@ -59,6 +59,8 @@ struct LocalWrite {
   /// Of a key of which this node is no replica (R11): what others hold of it. Nothing is then
   /// stored here.
   std::optional<LocalObject> elsewhere{};
+  /// Without `context`: what other replicas have seen. It is replaced like what is live here.
+  DotSet also_replaces{};
 };
 
 /// A frame from another replica, and where it belongs.
@@ -70,6 +72,16 @@ struct AddressedFrame {
   /// When its sender gives up waiting and keeps it as a hint: begun later it would be work twice.
   Instant deadline = Instant::max();
   bool late = false;  ///< It was kept as a hint: what it changes is repaired.
+  /// The frame announces this write, which has no context and must replace all earlier ones.
+  std::optional<Dot> unconditional{};
+};
+
+/// What became of a frame.
+struct FrameResult {
+  Status status;
+  /// Not empty if this replica has a value that AddressedFrame::unconditional has missed: all that
+  /// it has seen of the key.
+  DotSet context{};
 };
 
 /// Progress of one write of a group. A write is reported once, when it has ended, or twice: first

@@ -40,6 +40,7 @@ struct StreamMerger::PartDraft {
   Passed passed;
   std::vector<std::pair<Keys::iterator, Object>> changed;
   std::vector<std::pair<Dot, std::string_view>> learned;
+  std::vector<std::string_view> unverified;  ///< See kv/repair/key_verifier.hpp.
 };
 
 StreamMerger::Watch::Watch(StreamMerger& merger, ArcId arc, std::string start, std::string end)
@@ -142,9 +143,9 @@ Task<Status> StreamMerger::hold_changed(const StreamPart& part, const Watch* wat
 }
 
 // Rule R6 for each key, over one clock that grows with them.
-StreamMerger::PartDraft StreamMerger::merge_frames(ArcState& arc, const StreamPart& part,
-                                                   const Holds& holds) {
-  PartDraft draft{arc.seen, arc.passed, {}, {}};
+Result<StreamMerger::PartDraft> StreamMerger::merge_frames(ArcState& arc, const StreamPart& part,
+                                                           const Holds& holds) {
+  PartDraft draft{arc.seen, arc.passed, {}, {}, {}};
   const DotSet clock = part.passed ? part.passed->clock : DotSet();
   for (const auto& [name, hold] : holds) {
     const Keys::iterator key = hold->key();
@@ -159,6 +160,7 @@ StreamMerger::PartDraft StreamMerger::merge_frames(ArcState& arc, const StreamPa
       if (draft.seen.contains(sibling.dot)) continue;
       draft.seen.add(sibling.dot);
       draft.learned.emplace_back(sibling.dot, name);
+      if (!frame.context.contains(sibling.dot)) draft.unverified.push_back(name);
     }
     const DotSet passed = state_.fold_passed(arc, key->first, object);
     const Change change = merge(object, draft.seen, frame);
@@ -166,8 +168,9 @@ StreamMerger::PartDraft StreamMerger::merge_frames(ArcState& arc, const StreamPa
     object.rest.subtract(clock);  // the stretch says it from now on
     state_.count(key->first, key->second.object, object, change);
     for (const Dot& dot : change.learned) draft.learned.emplace_back(dot, name);
-    if (const auto dot = state_.remove_replaced(arc, key->first, object, draft.seen))
-      draft.learned.emplace_back(*dot, name);
+    const auto minted = state_.reconcile_retries(arc, key->first, object, draft.seen, change);
+    if (!minted) return minted.error();
+    if (*minted) draft.learned.emplace_back(**minted, name);
     draft.changed.emplace_back(key, std::move(object));
   }
   return draft;
@@ -185,7 +188,9 @@ Task<Status> StreamMerger::commit_part(StreamPart part, Holds& holds) {
     co_return Error{ErrorCode::busy, "the stream of " + named(part.arc) +
                                          " was interrupted too often: restart its source nodes"};
   const bool had_row = !arc.passed.empty();
-  PartDraft draft = merge_frames(arc, part, holds);
+  Result<PartDraft> merged = merge_frames(arc, part, holds);
+  if (!merged) co_return merged.error();
+  PartDraft& draft = *merged;
   if (part.passed) {
     draft.passed.add(std::move(*part.passed));
     // Only now is every effect of the clock here, whatever its key.
@@ -200,6 +205,8 @@ Task<Status> StreamMerger::commit_part(StreamPart part, Holds& holds) {
   for (const auto& [key, object] : draft.changed) committer_.put_key(batch, part.arc, key, object);
   for (const auto& [dot, name] : draft.learned)
     batch.put(changes_table, change_key(part.arc, dot), name);
+  for (const std::string_view name : draft.unverified)
+    batch.put(clocks_table, unverified_key(name), std::string());
   // With a stream record there is always a clock: it says who has taken a part of both.
   if (draft.seen != arc.seen || (draft.passed != arc.passed && !arc.clock_row))
     batch.put(clocks_table, clock_key(part.arc), encode_clock(draft.seen, arc.parted));
@@ -209,6 +216,7 @@ Task<Status> StreamMerger::commit_part(StreamPart part, Holds& holds) {
   UniqueFunction<void()> install([&arc, &draft] { install_part(arc, draft); });
   const Status durable = co_await committer_.queue(part.arc, std::move(batch), std::move(install));
   if (!durable) co_return durable;
+  if (!draft.unverified.empty()) parts_.reader.rebuilding().note_unverified();
   if (had_row) state_.release_stream_row(arc);
   for (const auto& [key, object] : draft.changed)
     state_.repaired.note(key->first, parts_.clock.wall());

@@ -87,7 +87,7 @@ class StreamMerger {
 
   Task<Status> hold_changed(const StreamPart& part, const Watch* watch, Holds& holds,
                             Status& unread);
-  PartDraft merge_frames(ArcState& arc, const StreamPart& part, const Holds& holds);
+  Result<PartDraft> merge_frames(ArcState& arc, const StreamPart& part, const Holds& holds);
   Task<Status> commit_part(StreamPart part, Holds& holds);
   static void install_part(ArcState& arc, PartDraft& draft);
   Task<Status> replace_passed(ArcId arc, Passed passed);

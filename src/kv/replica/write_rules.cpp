@@ -25,12 +25,6 @@ std::size_t count_shown(const Object& object, cluster::Conflicts conflicts, std:
   return only.removed || expired(only, now) ? 0 : 1;
 }
 
-bool has_idempotency_records(const Object& object) {
-  return std::ranges::any_of(object.live, [](const Sibling& sibling) {
-    return !sibling.idempotency_key.empty() || !sibling.receipts.empty();
-  });
-}
-
 struct Extent {
   std::size_t values = 0, bytes = 0;
   bool fits = true;  ///< Into a record.
@@ -211,6 +205,11 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
 /// Carries the write out over `object` (R4), and counts what nobody said to have seen.
 void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write) {
   const std::size_t values = values_of(object);
+  const bool unconditional = !write.context;
+  if (unconditional && !write.also_replaces.empty()) {
+    write.context = std::move(write.also_replaces);
+    write.context->add(live_dots(object));
+  }
   bool lost = false;
   if (write.context) {
     // Remains stand beside no value: this write keeps their receipts.
@@ -225,7 +224,7 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     }
   }
   std::vector<Receipt> receipts;
-  if (has_idempotency_records(object))
+  if (std::ranges::any_of(object.live, has_idempotency_records))
     receipts = receipts_for(object.live, write.context ? *write.context : live_dots(object),
                             write.time->steady);
   // What was replaced in one attempt is replaced in all.
@@ -243,12 +242,30 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     coordinate_remove(object, seen, dot, write.context);
   }
   if (parts_.statistics == nullptr) return;
-  if (!write.context) parts_.statistics->replaced_unseen.add(values);
+  if (unconditional) parts_.statistics->replaced_unseen.add(values);
   if (lost) parts_.statistics->lww_discarded.add();
 }
 
-bool WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame,
-                             engine::Durability durability, Changes& changes) {
+DotSet WriteRules::check_frame(const AddressedFrame& told, Keys::iterator key) {
+  if (!told.unconditional) return {};
+  const Dot& write = *told.unconditional;
+  const KeyState& state = key->second;
+  const auto is_missed = [&](const Sibling& value) {
+    // Frames of one coordinator may overtake each other.
+    const bool is_later = value.dot.actor == write.actor && value.dot.counter > write.counter;
+    return !value.removed && !is_later && !told.frame.context.contains(value.dot);
+  };
+  if (std::ranges::none_of(state.object.live, is_missed)) return {};
+  const ArcState& arc = state_.arcs[told.arc];
+  DotSet context = filled_context(state.object, arc.durable);
+  context.add(arc.passed.dead_for(key->first));
+  context.add(live_dots(state.object));
+  for (const Dot& dot : state.on_its_way) context.add(dot);
+  return context;
+}
+
+Result<bool> WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame,
+                                     engine::Durability durability, Changes& changes) {
   // A stamp far ahead of this clock is merged like any other; it only does not pull this clock
   // along.
   for (const Sibling& sibling : frame.live)
@@ -261,7 +278,9 @@ bool WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& fram
   const DotSet passed = state_.fold_passed(arc, key->first, draft.object);
   Change merged = merge(draft.object, draft.seen, frame);
   draft.learned = std::move(merged.learned);
-  draft.minted = state_.remove_replaced(arc, key->first, draft.object, draft.seen);
+  const auto minted = state_.reconcile_retries(arc, key->first, draft.object, draft.seen, merged);
+  if (!minted) return minted.error();
+  draft.minted = *minted;
   if (draft.minted) draft.learned.push_back(*draft.minted);
   draft.object.rest.subtract(passed);
   state_.count(key->first, state.object, draft.object, merged);

@@ -23,8 +23,11 @@ class WriteRules {
   /// The same for LocalWrite::elsewhere, which changes nothing here.
   Result<Coordinated> coordinate_elsewhere(LocalWrite& write);
   /// Merges the frame over the newest state. False: nothing is new, and what is known is durable.
-  bool merge_frame(ArcId arc, Keys::iterator key, const Frame& frame, engine::Durability durability,
-                   Changes& changes);
+  /// Error busy: see HomeState::reconcile_retries().
+  Result<bool> merge_frame(ArcId arc, Keys::iterator key, const Frame& frame,
+                           engine::Durability durability, Changes& changes);
+  /// FrameResult::context for a frame that is about to be merged. It is durable once the frame is.
+  DotSet check_frame(const AddressedFrame& told, Keys::iterator key);
 
  private:
   using ArcState = HomeState::ArcState;

@@ -107,7 +107,8 @@ class PageMaker {
       visited_ += places[i].data_key.size() + lookups[i].value->size();
       Result<Object> object = decode_record(*lookups[i].value);
       if (!object) return object.error();
-      if (object->live.empty()) continue;  // only what it knows to be dead is left
+      // Only what it knows to be dead is left, or idempotency records.
+      if (std::ranges::all_of(object->live, &Sibling::removed)) continue;
       Place place{places[i].name, {}, places[i].arc};
       keys_.push_back(key_of(order_, std::move(place), std::move(*object)));
       bytes_ += size_of(keys_.back());

@@ -19,6 +19,12 @@ std::uint64_t expiry_of(const Object& object) {
   return object.rest.empty() ? last : 0;
 }
 
+/// A key that has only idempotency records would cost every scan a lookup, like a tombstone. One
+/// with a residual context keeps its row, which earlier releases count on when they add a value.
+bool is_named(const Object& object) {
+  return !object.rest.empty() || !std::ranges::all_of(object.live, &Sibling::removed);
+}
+
 void put_row(engine::Batch& batch, std::string_view data_key, std::uint64_t expires) {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return;
@@ -60,17 +66,23 @@ Result<NameEntry> decode_name(std::string_view value) {
 
 void put_name(engine::Batch& batch, std::string_view data_key, const Object& before,
               const Object& after) {
-  if (after.empty()) {
+  if (!is_named(after)) {
+    // Earlier releases gave every key a row.
     if (!before.empty()) remove_name(batch, data_key);
     return;
   }
   // A name whose time was over may be gone already: it comes with each new time.
   const std::uint64_t expires = expiry_of(after);
-  if (before.empty() || expiry_of(before) != expires) put_row(batch, data_key, expires);
+  if (!is_named(before) || expiry_of(before) != expires) put_row(batch, data_key, expires);
 }
 
 void put_name(engine::Batch& batch, std::string_view data_key, std::string_view record) {
-  put_row(batch, data_key, last_expiry(record));
+  const std::uint64_t expires = last_expiry(record);
+  if (expires != 0) {  // as for all idempotency records
+    const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+    if (object && !is_named(*object)) return;
+  }
+  put_row(batch, data_key, expires);
 }
 
 void remove_name(engine::Batch& batch, std::string_view data_key) {

@@ -4,6 +4,7 @@
 // that says where it lies: so a list reads as many rows as it tells keys, however large the bucket
 // is. A row comes into being with its key and goes with it, in the same batch; so none is missing.
 // One may be left over for a while where a key went without a batch, because its time was over.
+// A key of which only idempotency records are left has no row.
 #pragma once
 
 #include "base/result.hpp"

@@ -7,6 +7,7 @@
 #include "ring/token.hpp"
 
 #include <atomic>
+#include <cstdint>
 #include <vector>
 
 namespace ouro::kv {
@@ -48,6 +49,11 @@ class RebuildGate {
   /// Error corruption if the arc is covered. Readers must call this after they have read.
   Status check(ArcId arc) const;
 
+  /// Keys were durably marked for kv/repair/key_verifier.hpp.
+  void note_unverified() { unverified_notes_.fetch_add(1); }
+  /// How often that happened in this run.
+  std::uint64_t unverified_notes() const { return unverified_notes_.load(); }
+
  private:
   struct State {
     TokenRanges ranges;
@@ -56,6 +62,7 @@ class RebuildGate {
 
   Published<State> state_;
   std::atomic<bool> active_ = false;
+  std::atomic<std::uint64_t> unverified_notes_ = 0;
 };
 
 }  // namespace ouro::kv

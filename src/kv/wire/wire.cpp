@@ -165,6 +165,11 @@ Message encode(const ApplyOrder& order) {
   for (const Dot& dot : order.frame.names) names.add(dot);
   proto.set_names(bytes_of(names));
   proto.set_durability(static_cast<std::uint32_t>(order.durability));
+  if (order.unconditional) {
+    proto.set_unconditional_node(to_integer(order.unconditional->actor.node));
+    proto.set_unconditional_boot(order.unconditional->actor.boot);
+    proto.set_unconditional_counter(order.unconditional->counter);
+  }
   Message message = pack(MessageKind::apply, proto);
   if (!order.frame.live.empty()) message.attachment = encode_record(Object{order.frame.live, {}});
   return message;
@@ -183,6 +188,9 @@ Result<ApplyOrder> decode_apply(const Message& message) {
   order.frame.context = std::move(*context);
   order.durability = durability_of(proto->durability());
   order.trace = trace_of(*proto);
+  if (proto->unconditional_counter() != 0)
+    order.unconditional = Dot{{NodeId{proto->unconditional_node()}, proto->unconditional_boot()},
+                              proto->unconditional_counter()};
   const Result<DotSet> names = dots_of(proto->names());
   if (!names) return names.error();
   if (names->dot_count() > names_max)
@@ -272,18 +280,25 @@ Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* jou
   return Outcome<Written>(std::move(failure));
 }
 
-Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock) {
+Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock,
+                           const DotSet& context) {
   wire::ApplyReply proto;
   proto.set_epoch(epoch);
   proto.set_clock(clock);
+  if (!context.empty()) proto.set_context(bytes_of(context));
   if (!status) put_error(proto, status.error());
   return pack(MessageKind::apply_reply, proto);
 }
 
-Status decode_apply_reply(const Message& message) {
+Status decode_apply_reply(const Message& message, DotSet* context) {
   const Result<wire::ApplyReply> proto =
       unpack<wire::ApplyReply>(MessageKind::apply_reply, message);
   if (!proto) return proto.error();
+  if (context != nullptr && !proto->context().empty()) {
+    Result<DotSet> reported = dots_of(proto->context());
+    if (!reported) return reported.error();
+    *context = std::move(*reported);
+  }
   return error_of(*proto);
 }
 

@@ -52,6 +52,7 @@ struct ApplyOrder {
   /// What the answer promises. Only a write that a client waits for may ask for less than the disk.
   cluster::Durability durability = cluster::Durability::disk;
   TraceContext trace{};
+  std::optional<Dot> unconditional{};  ///< As AddressedFrame::unconditional.
 };
 
 /// "What do you hold?"
@@ -84,7 +85,9 @@ Message encode(const FetchOrder& order);
 /// Of `journey` it tells the times that only the coordinator knows.
 Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journey = {});
 /// `clock`: the machine's wall time, from which nodes of feature level 1 learn the time.
-Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0);
+/// `context`: as FrameResult::context.
+Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0,
+                           const DotSet& context = {});
 Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch);
 
 /// Errors: corruption for what does not decode; for replies also the error that the peer answered.
@@ -93,8 +96,8 @@ Result<ApplyOrder> decode_apply(const Message& message);
 Result<FetchOrder> decode_fetch(const Message& message);
 /// `journey`: gets the times that the coordinator told.
 Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* journey = nullptr);
-/// `clock`: set to what the replica's wall clock says, 0 if it does not tell.
-Status decode_apply_reply(const Message& message);
+/// `context`: set to the one that the replica reported, if it did.
+Status decode_apply_reply(const Message& message, DotSet* context = nullptr);
 Result<FetchAnswer> decode_fetch_reply(const Message& message);
 
 }  // namespace ouro::kv

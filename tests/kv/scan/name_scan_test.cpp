@@ -101,6 +101,26 @@ TEST_CASE("a name comes and goes with its key, also through a crash", "[names]")
   CHECK(names_of(read(t.a(), order_of(100))) == numbered(0, few));
 }
 
+TEST_CASE("a key with only idempotency records has no name, until it has a value again",
+          "[names]") {
+  Transfer t;
+  index_all(t.a());
+  fill(t.a());
+  for (unsigned key = 0; key < few - 1; ++key) {
+    LocalWrite removal = t.a().write_of(key, "");
+    removal.value->removed = true;
+    removal.value->idempotency_key = "delete";
+    REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(removal))));
+  }
+  NameLimits one_row;
+  one_row.rows = 1;
+  CHECK(names_of(read(t.a(), order_of(20), one_row)) == numbered(few - 1, few));
+  index_all(t.a());
+  CHECK(names_of(read(t.a(), order_of(20), one_row)) == numbered(few - 1, few));
+  t.a().put(3, "again");
+  CHECK(names_of(read(t.a(), order_of(20))) == std::vector{name_of(3), name_of(few - 1)});
+}
+
 TEST_CASE("what comes with a stream has its names too", "[names]") {
   Transfer t;
   index_all(t.j());

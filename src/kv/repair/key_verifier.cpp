@@ -1,0 +1,212 @@
+#include "kv/repair/key_verifier.hpp"
+
+#include "kv/flow/committed.hpp"
+#include "kv/flow/on_lane.hpp"
+#include "kv/flow/when_all.hpp"
+#include "kv/hints/stand_ins.hpp"
+#include "kv/replica/replica_read.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/storage/transfer_scan.hpp"
+#include "kv/wire/fetch.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+namespace {
+
+constexpr Duration verifier_tick = std::chrono::seconds(1);
+constexpr Duration verifier_pause_max = std::chrono::minutes(10);
+constexpr Duration verifier_call_timeout = std::chrono::seconds(5);
+/// Longer than the longest timeout of a write, after which its frames are merged or kept as hints.
+constexpr Duration frame_lifetime = std::chrono::seconds(65);
+
+/// One key, gathered from all members and written back to its owners.
+class KeyReconciliation {
+ public:
+  KeyReconciliation(HintCollaborators with, const DataKey& key, std::string data_key)
+      : with_(with), view_(with.metadata.view()) {
+    arc_ = {view_->arc_of(key.token), view_->bucket(key.bucket, key.generation).family(),
+            view_->ring().arc_count()};
+    order_.epoch = view_->changed_at(arc_.arc);
+    order_.data_key = std::move(data_key);
+    order_.n = arc_.n;
+    order_.as_of = with.time();
+  }
+
+  /// Does what it can. Returns whether every member has done its part.
+  Task<bool> run() {
+    Clock& clock = with_.loop.clock();
+    const cluster::Replicas replicas = view_->replicas(arc_.arc, arc_.n);
+    std::vector<Task<void>> hints, copies, repairs;
+    for (const cluster::Node& node : view_->nodes()) {
+      if (!view_->may_hold(node)) continue;
+      hints.push_back(gather(node.id, true));
+      if (replicas.contains(node.id)) copies.push_back(gather(node.id, false));
+    }
+    // In this order, because a hint is deleted only when its target has it.
+    co_await when_all(clock, std::move(hints));
+    co_await when_all(clock, std::move(copies));
+    const std::size_t bytes = bytes_of(merged_) * (digests_.size() + 1);
+    co_await with_.governor.admit(Governor::item_cost * view_->nodes().size() + bytes);
+    for (const auto& [owner, held] : digests_)
+      if (held != digest(merged_)) repairs.push_back(repair(owner));
+    co_await when_all(clock, std::move(repairs));
+    co_return complete_;
+  }
+
+ private:
+  Instant deadline() const { return with_.loop.clock().now() + verifier_call_timeout; }
+
+  Task<void> gather(NodeId node, bool hints) {
+    FetchOrder order = order_;
+    order.kept = hints;
+    Task<Result<FetchAnswer>> fetching =
+        node == with_.self ? fetch_here(hints)
+                           : fetch_from(with_.loop.peers(), node, std::move(order), deadline());
+    Result<FetchAnswer> answer = co_await std::move(fetching);
+    if (!answer || !answer->object) {
+      complete_ = false;
+      co_return;
+    }
+    if (!hints) digests_[node] = digest(*answer->object);
+    merge(merged_, seen_, {std::move(answer->object->live), std::move(answer->context), {}});
+  }
+
+  Task<Result<FetchAnswer>> fetch_here(bool hints) {
+    FetchAnswer answer;
+    if (hints) {
+      Result<KeptObject> kept =
+          co_await kept_for_replicas(with_, arc_, order_.data_key, deadline());
+      if (!kept) co_return kept.error();
+      answer.context = std::move(kept->context);
+      answer.object = std::move(kept->object);
+    } else {
+      Result<LocalObject> local =
+          co_await read_replica(with_, arc_, order_.data_key, order_.as_of, deadline());
+      if (!local) co_return local.error();
+      answer.context = filled_context(local->object, local->seen);
+      answer.object = std::move(local->object);
+    }
+    co_return answer;
+  }
+
+  Task<void> repair(NodeId owner) {
+    Frame frame{merged_.live, filled_context(merged_, seen_), {}};
+    Status taken;
+    if (owner == with_.self) {
+      AddressedFrame told{arc_, order_.data_key, std::move(frame), order_.epoch};
+      taken = co_await with_.homes.apply(std::move(told));
+    } else {
+      Message request = encode(ApplyOrder{order_.epoch, order_.data_key, arc_.n, std::move(frame)});
+      const Result<Message> reply = co_await with_.loop.peers().call(
+          owner, PeerLane::foreground, std::move(request), deadline());
+      taken = reply ? decode_apply_reply(*reply) : Status(reply.error());
+    }
+    if (!taken) complete_ = false;
+  }
+
+  HintCollaborators with_;
+  std::shared_ptr<const cluster::View> view_;
+  ArcId arc_;
+  FetchOrder order_;
+  Object merged_;
+  DotSet seen_;
+  std::map<NodeId, std::uint64_t> digests_;  // of the owners that responded
+  bool complete_ = true;
+};
+
+}  // namespace
+
+KeyVerifier::KeyVerifier(Parts parts)
+    : parts_(parts),
+      timer_(parts.with.loop.clock().make_timer()),
+      nursery_(parts.with.loop.executor(), parts.with.loop.clock()) {}
+
+void KeyVerifier::start() { nursery_.spawn(run()); }
+
+Task<void> KeyVerifier::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await nursery_.close();
+}
+
+std::size_t KeyVerifier::reachable_members() const {
+  const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+  const auto is_reachable = [this](const cluster::Node& node) {
+    return node.id == parts_.with.self || parts_.with.loop.peers().reachable(node.id);
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(view->nodes(), is_reachable));
+}
+
+Task<void> KeyVerifier::run() {
+  const Clock& clock = parts_.with.loop.clock();
+  bool marked = true;  // an earlier run may have left marks
+  std::size_t reached = 0;
+  Duration pause = verifier_tick;
+  Instant due = clock.now();
+  final_from_ = due + frame_lifetime;
+  while (!closing_) {
+    const std::uint64_t notes = parts_.with.reader.rebuilding().unverified_notes();
+    const bool has_news = std::exchange(notes_, notes) != notes;
+    if (has_news) final_from_ = clock.now() + frame_lifetime;
+    marked = marked || has_news;
+    if (marked) {
+      const std::size_t before = std::exchange(reached, reachable_members());
+      if (has_news || reached > before) {
+        pause = verifier_tick;
+        due = clock.now();
+      }
+    }
+    if (marked && clock.now() >= due) {
+      const bool done = co_await pass();
+      marked = !done;
+      due = clock.now() + pause;
+      pause = std::min(2 * pause, verifier_pause_max);
+    }
+    if (!closing_) co_await timer_->wait_until(clock.now() + verifier_tick);
+  }
+}
+
+Task<bool> KeyVerifier::pass() {
+  const HintCollaborators& with = parts_.with;
+  const std::string prefix = unverified_prefix();
+  engine::Range marks{prefix, prefix_end(prefix)};
+  bool done = true;
+  while (marks.start != marks.end) {
+    auto work = [&db = parts_.db, marks] {
+      return rows_between(db, clocks_table, marks, ScanLimits());
+    };
+    auto looking = on_lane<FoundKeys>(parts_.lane, std::move(work));
+    const Result<FoundKeys> found = co_await std::move(looking);
+    if (!found) co_return false;
+    const bool is_final = with.loop.clock().now() >= final_from_;
+    engine::Batch verified;
+    for (const std::string& mark : found->keys) {
+      if (closing_) co_return false;
+      const std::string data_key = mark.substr(prefix.size());
+      bool complete = true;  // if the mark names no key
+      if (const Result<DataKey> key = parse_data_key(data_key)) {
+        KeyReconciliation reconciliation(with, *key, data_key);
+        complete = co_await reconciliation.run();
+      }
+      if (complete && is_final) verified.remove(clocks_table, mark);
+      done = done && complete && is_final;
+    }
+    // A later rebuild may have marked these keys again.
+    if (with.reader.rebuilding().unverified_notes() != notes_) co_return false;
+    if (!verified.empty()) {
+      const Status removed =
+          co_await committed(parts_.db, std::move(verified), engine::Durability::os);
+      if (!removed) co_return false;
+    }
+    marks.start = found->end;
+  }
+  co_return done;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,50 @@
+// Completes the rebuild of keys whose latest writes no source had seen.
+//
+// A rebuild keeps the readable values of the damaged replica and puts their dots back into its
+// clock. What such a write replaced was known only to the discarded clock. The sources supply that
+// for the writes they have seen. For the others it may still be in a hint or in a frame in flight,
+// and anti-entropy never fetches a dot that is already in the clock. So StreamMerger marks these
+// keys, and this class merges all copies and hints of each and sends the result to its owners.
+#pragma once
+
+#include "base/lane.hpp"
+#include "engine/db.hpp"
+#include "kv/hints/hint_collaborators.hpp"
+#include "runtime/nursery.hpp"
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+namespace ouro::kv {
+
+/// Repeats its passes over the marked keys, with growing pauses, until every member has responded
+/// at a time when no frame from before the rebuild can be in flight. For one loop of a node.
+/// Borrows its parts.
+class KeyVerifier {
+ public:
+  struct Parts {
+    HintCollaborators with;
+    engine::Db& db;
+    Lane& lane;  ///< Blocking reads.
+  };
+  explicit KeyVerifier(Parts parts);
+
+  void start();
+  Task<void> close();
+
+ private:
+  Task<void> run();
+  std::size_t reachable_members() const;
+  /// Returns whether no mark is left.
+  Task<bool> pass();
+
+  Parts parts_;
+  std::unique_ptr<Timer> timer_;
+  std::uint64_t notes_ = 0;  // RebuildGate::unverified_notes(), when it was last read
+  Instant final_from_;       // a key that is verified after this needs no further pass
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::kv

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the test cases of tests/integration/sdk_cases.cpp, built as OURO_SDK_CASES, against a real cluster."""
+"""Runs the test cases of tests/integration/sdk_*cases.cpp, built as OURO_SDK_CASES, against a real cluster."""
 import os
 import subprocess
 

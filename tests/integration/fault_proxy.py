@@ -7,6 +7,9 @@ import threading
 FORWARDED = {"pass", "drop", "cut", "gateway", "garble", "internal", "item_unknown"}
 PROBLEMS = {  # status, code, retryable, indeterminate
     "refuse": (503, "overloaded", True, False),
+    "no_quorum": (503, "quorum_not_met", True, False),
+    "no_leader": (503, "no_leader", True, False),
+    "no_grants": (503, "auth_unavailable", True, False),
     "forbid": (403, "forbidden", False, False),
     "read_only": (403, "read_only", False, False),
     "internal": (500, "internal", False, False),
@@ -29,6 +32,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def setup(self):
         super().setup()
         self.node = self.server.node.with_token(None)
+        self.strandings_before = self.server.strandings
 
     def finish(self):
         self.node.disconnect()
@@ -61,7 +65,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if action == "pass":
             self.respond(status, answer, headers)
         elif action in PROBLEMS:
-            self.respond(PROBLEMS[action][0], json.dumps(problem(action)).encode())
+            self.respond(PROBLEMS[action][0], json.dumps(problem(action)).encode(),
+                         [("content-type", "application/problem+json")])
         elif action.startswith("item_"):
             results = [problem(action.removeprefix("item_"))] * len(json.loads(body)["ops"])
             self.respond(200, json.dumps({"results": results}).encode())
@@ -88,7 +93,9 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.node, self.url = node, f"http://127.0.0.1:{self.server_port}"
         self.mutex = threading.Lock()
-        self.commands = {"script": self.script, "seen": self.seen}
+        self.commands = {"script": self.script, "seen": self.seen, "strand": self.strand,
+                         "stranded_requests": lambda: self.stranded_requests}
+        self.strandings, self.stranded_action, self.stranded_requests = 0, "pass", 0
         self.script("pass*")
         threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
 
@@ -104,6 +111,12 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         with self.mutex:
             self.actions, self.only, self.requests = actions.split(), only, []
 
+    def strand(self, action):
+        """Acts as a TCP load balancer whose open connections all lead to a bad node: each later request on them gets
+        `action`, and counts in `stranded_requests`. New connections follow the script."""
+        with self.mutex:
+            self.strandings, self.stranded_action, self.stranded_requests = self.strandings + 1, action, 0
+
     def seen(self):
         """Counts since script(), as "REQUESTS CONNECTIONS IDEMPOTENCY_KEYS"."""
         with self.mutex:
@@ -115,6 +128,9 @@ class FaultProxy(http.server.ThreadingHTTPServer):
             if not handler.requestline.startswith(self.only):
                 return "pass"
             self.requests.append((handler.client_address, handler.headers["Idempotency-Key"]))
+            if handler.strandings_before < self.strandings:
+                self.stranded_requests += 1
+                return self.stranded_action
             if not self.actions:
                 return "pass"
             return self.actions[0][:-1] if self.actions[0].endswith("*") else self.actions.pop(0)

@@ -1,25 +1,20 @@
 #!/usr/bin/env python3
 """The Python client against a real cluster, through a fault proxy and while a node is killed."""
 import concurrent.futures
-import importlib.util
+import itertools
 import os
 import pathlib
 import pickle
-import sys
 import unittest
 import unittest.mock
 
 from client_fixture import ClientCluster
 from cluster import main
+from python_client import ouro
 
-SYSTEM_PYTHON = "/usr/bin/python3"
-if not importlib.util.find_spec("urllib3") and sys.executable != SYSTEM_PYTHON:  # it has the distribution's packages
-    os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, "-B", *sys.argv])
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients" / "python" / "src"))
-
-import ouro  # noqa: E402
-from ouro import Compare, Lock, Op, WriteOptions  # noqa: E402
-from ouro._nodes import Node, NodeList  # noqa: E402
+from ouro import Compare, Lock, Op, WriteOptions
+from ouro._connections import Connections
+from ouro._nodes import Node, NodeList
 
 
 def describe(outcome):
@@ -57,6 +52,21 @@ class Addresses(unittest.TestCase):
         self.assertEqual([node.host for node in nodes.all()], ["db1", "db2"])
         nodes.set_members(seed, [])
         self.assertEqual(nodes.all(), [seed])
+
+
+class Pooling(unittest.TestCase):
+    def test_a_drop_reaches_idle_and_busy_connections_and_is_not_repeated_at_once(self):
+        pool = Connections(Node.parse("db1"), None)
+        idle, busy = pool.take(False), pool.take(False)
+        pool.release(idle, True)
+        self.assertIsNot(pool.take(True), idle)
+        pool.drop()
+        pool.release(busy, True)
+        new = pool.take(False)
+        self.assertNotIn(new, (idle, busy))
+        pool.release(new, True)
+        pool.drop()
+        self.assertIs(pool.take(False), new)
 
 
 class PythonClient(ClientCluster):
@@ -122,6 +132,63 @@ class PythonClient(ClientCluster):
         for _ in range(5):
             bucket.put("reused", "v")
         self.assertEqual(self.proxy.seen(), "5 1 5")
+
+    def test_a_write_leaves_a_cut_off_node_behind_a_balancer_with_the_same_idempotency_key(self):
+        for action in ("no_quorum", "no_leader", "no_grants", "unknown"):
+            bucket = self.proxied("eventual")
+            bucket.get("balanced")
+            self.proxy.strand(action)
+            self.assertEqual(self.scripted("pass*", bucket.put, "balanced", "v"), "ok", action)
+            self.assertEqual(self.proxy.seen(), "2 2 1", action)
+
+    def test_one_failure_closes_every_connection_to_a_cut_off_node(self):
+        bucket = self.proxied("eventual")
+        watches = [bucket.watch("idle/") for _ in range(4)]
+        with concurrent.futures.ThreadPoolExecutor(len(watches)) as pool:
+            list(pool.map(lambda watch: watch.next(0.5), watches))
+            self.proxy.strand("no_quorum")
+            bucket.get("pooled")
+            list(pool.map(lambda watch: watch.next(0.5), watches))
+        self.assertEqual(self.proxy.stranded_requests, 1)
+
+    def test_overload_opens_no_connection(self):
+        bucket = self.proxied("eventual")
+        self.assertEqual(self.scripted("refuse refuse refuse", bucket.put, "overloaded", "v"), "ok")
+        self.assertEqual(self.proxy.seen(), "4 1 1")
+        self.proxy.script("item_refuse item_refuse")
+        self.assertEqual(describe(bucket.batch([Op.get("overloaded")])[0]), "ok")
+        self.assertEqual(self.proxy.seen(), "3 1 0")
+
+    def test_a_batch_leaves_a_node_that_fails_its_operations_for_lack_of_a_quorum(self):
+        for discover in (False, True):
+            bucket = self.proxied("eventual", discover=discover)
+            bucket.get("left")
+            self.proxy.strand("item_no_quorum")
+            self.proxy.script("item_no_quorum*" if discover else "pass*")
+            self.assertEqual(describe(bucket.batch([Op.put("left", "v")])[0]), "ok")
+            self.assertEqual(self.proxy.stranded_requests, 1)
+
+    def test_a_watch_leaves_a_node_that_is_cut_off_full_or_silent_and_misses_nothing(self):
+        for name, action, discover in itertools.product(("eventual", "strong"), ("no_quorum", "refuse", "hang"),
+                                                        (False, True)):
+            with self.subTest(bucket=name, action=action, discover=discover):
+                key = f"moved/{action}/{discover}"
+                watch = self.proxied(name, discover=discover, attempt_timeout=2).watch(key)
+                self.proxy.strand(action)
+                self.proxy.script(f"{action}*" if discover else "pass*")
+                self.direct(name).put(key, "v")
+                self.assertEqual((watch.next(0.5) or watch.next(30)).key, key.encode())
+                self.assertEqual(self.proxy.stranded_requests, 1)
+
+    def test_renewals_and_lock_waits_leave_a_bad_node_behind_a_balancer(self):
+        with Lock(self.proxied("strong"), "renewed", ttl=4) as lock:
+            self.proxy.strand("no_leader")
+            self.assertFalse(lock.wait_until_lost(5))
+            self.assertEqual(self.proxy.stranded_requests, 1)
+        bucket = self.proxied("strong")
+        self.proxy.script("no_leader refuse", "POST /v1/locks")
+        Lock(bucket, "awaited", ttl=300).release()
+        self.assertEqual(self.proxy.seen(), "3 3 0")
 
     def test_a_write_whose_responses_are_lost_is_applied_once(self):
         bucket = self.proxied("strong", timeout=60)

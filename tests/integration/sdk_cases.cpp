@@ -1,76 +1,23 @@
 // The C++ client against a real cluster. cpp_client_test.py starts the cluster and a fault proxy,
 // and names them in the environment; client_fixture.py and fault_proxy.py describe them.
 #include "client/sdk/node_pool.hpp"
-#include "net/http/http_client.hpp"
+#include "tests/integration/sdk_fixture.hpp"
 #include "tests/support/catch.hpp"
 
 #include <ouro/client.hpp>
 
-#include <cstdlib>
 #include <future>
 #include <set>
 
 namespace ouro::sdk::sdk_cases {
 
 using namespace std::chrono_literals;
-
-std::string setting(const std::string& variable) {
-  const char* const value = std::getenv(("SDK_" + variable).c_str());
-  if (value == nullptr) throw std::runtime_error("run this through cpp_client_test.py");
-  return value;
-}
-
-/// A request to the proxy, past the client under test.
-std::string raw(const std::string& method, const std::string& target,
-                const std::string& body = "") {
-  net::HttpClientRequest request;
-  request.method = method;
-  request.port = static_cast<std::uint16_t>(std::stoi(setting("PROXY_PORT")));
-  request.target = target;
-  request.fields = {{"Authorization", "Bearer " + setting("TOKEN")}};
-  request.body = body;
-  request.timeout = 120s;
-  const Result<net::HttpClientResponse> response = net::fetch(request);
-  if (!response || response->status >= 300) throw std::runtime_error(target + " failed");
-  return response->body;
-}
-
-void script(const std::string& actions, const std::string& only = "") {
-  raw("POST", "/control/script", actions + "\n" + only);
-}
-
-std::string seen() { return raw("POST", "/control/seen"); }
-
-ClientOptions direct_options() {
-  return {.nodes = setting("SEED"), .token = setting("TOKEN"), .ca_file = setting("CA")};
-}
-
-Bucket direct(const std::string& bucket) {
-  return Client::open(direct_options()).value().bucket(bucket);
-}
-
-Bucket proxied(const std::string& bucket, std::chrono::milliseconds timeout = 30s,
-               bool discover = false) {
-  ClientOptions options = direct_options();
-  options.nodes = "http://127.0.0.1:" + setting("PROXY_PORT");
-  options.timeout = timeout;
-  options.discover = discover;
-  script("pass*");
-  return Client::open(options).value().bucket(bucket);
-}
+using namespace sdk_fixture;
 
 std::string value_of(const Bucket& bucket, const std::string& key) {
   const Entry entry = bucket.get(key).value();
   return entry.values.size() == 1 ? entry.values[0].data
                                   : std::to_string(entry.values.size()) + " values";
-}
-
-/// "ok", "not applied: CODE" or "outcome unknown: CODE"
-template <class T>
-std::string verdict(const Outcome<T>& outcome) {
-  if (outcome) return "ok";
-  return (outcome.error().outcome_unknown() ? "outcome unknown: " : "not applied: ") +
-         outcome.error().code;
 }
 
 Change increment(const Entry& entry) {

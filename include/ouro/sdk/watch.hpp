@@ -34,7 +34,8 @@ struct Event {
   std::string context{};
 };
 
-/// Long-polls from its cursor, so it resumes on any node. One thread at a time.
+/// Long-polls from its cursor, and leaves a node that fails, is cut off or has too many watches.
+/// One thread at a time.
 class Watch {
  public:
   /// The next event, or nothing if none comes within about `wait`. Fails with watch_ended if the

@@ -42,14 +42,20 @@ struct BatchChunk {
   }
 };
 
-Outcome<std::vector<BatchItemResult>> send_chunk(Transport& transport,
-                                                 std::vector<PendingOperation>& pending) {
+struct ChunkResponse {
+  client::Endpoint node;
+  std::vector<BatchItemResult> items;
+};
+
+Outcome<ChunkResponse> send_chunk(Transport& transport, std::vector<PendingOperation>& pending,
+                                  bool reconnect) {
   Request request{.method = "POST",
                   .target = "/v1/batch",
                   .headers = {{"Content-Type", "application/json"}},
                   .body = "{\"ops\":[",
                   .writes = true,
                   .hold = transport.options().attempt_timeout,  // for the node's batch queue
+                  .reconnect = reconnect,
                   .sends_timeout = false};
   for (const PendingOperation& each : pending) request.body.append(each.json).append(",");
   request.body.back() = ']';
@@ -60,7 +66,8 @@ Outcome<std::vector<BatchItemResult>> send_chunk(Transport& transport,
     for (PendingOperation& each : pending)
       each.indeterminate = each.indeterminate || !each.idempotency_key.empty();
   Outcome<std::vector<BatchItemResult>> items = decode_batch_results(response->body);
-  if (items && items->size() == pending.size()) return items;
+  if (items && items->size() == pending.size())
+    return ChunkResponse{response->node, *std::move(items)};
   return Failure{Failure::Kind::outcome_unknown, "bad_response",
                  "the response does not have one result per operation"};
 }
@@ -68,20 +75,25 @@ Outcome<std::vector<BatchItemResult>> send_chunk(Transport& transport,
 /// Gives every operation its outcome. Returns the failure if a request failed as a whole.
 std::optional<Failure> run_chunk(Transport& transport, std::vector<PendingOperation> pending) {
   const TimePoint deadline = std::chrono::steady_clock::now() + transport.options().timeout;
+  bool reconnect = false;
   for (unsigned round = 1; !pending.empty(); ++round) {
-    Outcome<std::vector<BatchItemResult>> items = send_chunk(transport, pending);
-    if (!items) {
-      for (PendingOperation& each : pending) each.fail(items.error());
-      return items.error();
+    Outcome<ChunkResponse> response =
+        send_chunk(transport, pending, std::exchange(reconnect, false));
+    if (!response) {
+      for (PendingOperation& each : pending) each.fail(response.error());
+      return response.error();
     }
     std::vector<PendingOperation> again;
     for (std::size_t i = 0; i < pending.size(); ++i) {
-      BatchItemResult& item = (*items)[i];
+      BatchItemResult& item = response->items[i];
       if (!item.error) {
         *pending[i].outcome = std::move(item.result);
         continue;
       }
       FailedAttempt failed = classify(*item.error);
+      // A node that is cut off responds with 200, and fails the operations one by one.
+      if (suggests_cut_off(failed.failure) && !std::exchange(reconnect, true))
+        transport.report_failure(response->node, failed.failure);
       pending[i].fail(std::move(failed.failure));
       if (failed.retry == FailedAttempt::Retry::later) again.push_back(std::move(pending[i]));
     }

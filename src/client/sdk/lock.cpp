@@ -32,7 +32,8 @@ Outcome<std::string> queue_for_lock(Transport& transport, const std::string& tar
          .body = R"({"lease":")" + lease.id() + R"(","wait":)" + std::to_string(hold.count()) + "}",
          .writes = true,
          .sent_before = indeterminate,
-         .hold = hold});
+         .hold = hold,
+         .long_poll = hold > seconds()});
     if (!response) return response.error();
     indeterminate = response->after_indeterminate;
     if (!lease.valid())

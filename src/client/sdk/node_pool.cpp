@@ -45,7 +45,7 @@ void NodePool::set_members(const client::Endpoint& source,
       nodes_.push_back(member);
   }
   std::erase_if(nodes_, [&urls](const auto& node) { return !urls.contains(node.url()); });
-  std::erase_if(idle_, [&urls](const auto& idle) { return !urls.contains(idle.first); });
+  std::erase_if(connections_, [&urls](const auto& entry) { return !urls.contains(entry.first); });
 }
 
 bool NodePool::claim_discovery(TimePoint now, Milliseconds interval) {
@@ -60,19 +60,31 @@ void NodePool::schedule_discovery(TimePoint when) {
   next_discovery_ = when;
 }
 
-net::HttpClient NodePool::take_connection(const client::Endpoint& node) {
+NodePool::Connection NodePool::take_connection(const client::Endpoint& node, bool fresh) {
   const std::lock_guard guard(mutex_);
-  std::vector<net::HttpClient>& idle = idle_[node.url()];
-  if (idle.empty()) return {};
-  net::HttpClient connection = std::move(idle.back());
-  idle.pop_back();
+  Connections& connections = connections_[node.url()];
+  if (fresh || connections.idle.empty()) return {.generation = connections.generation};
+  Connection connection = std::move(connections.idle.back());
+  connections.idle.pop_back();
   return connection;
 }
 
-void NodePool::return_connection(const client::Endpoint& node, net::HttpClient connection) {
+void NodePool::return_connection(const client::Endpoint& node, Connection connection) {
   const std::lock_guard guard(mutex_);
-  std::vector<net::HttpClient>& idle = idle_[node.url()];
-  if (idle.size() < idle_per_node_max) idle.push_back(std::move(connection));
+  Connections& connections = connections_[node.url()];
+  if (connection.generation == connections.generation &&
+      connections.idle.size() < idle_per_node_max)
+    connections.idle.push_back(std::move(connection));
+}
+
+void NodePool::drop_connections(const client::Endpoint& node, TimePoint now) {
+  std::vector<Connection> dropped;  // closed after the mutex is released
+  const std::lock_guard guard(mutex_);
+  Connections& connections = connections_[node.url()];
+  if (now < connections.next_drop) return;
+  connections.next_drop = now + drop_interval;
+  ++connections.generation;
+  dropped.swap(connections.idle);
 }
 
 }  // namespace ouro::sdk

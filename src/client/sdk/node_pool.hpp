@@ -5,7 +5,9 @@
 #include "client/sdk/retry.hpp"
 #include "net/http/http_client.hpp"
 
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -21,6 +23,11 @@ bool is_loopback_host(std::string_view host);
 /// Requests stay with one node until it fails, and then move to the next. Thread-safe.
 class NodePool {
  public:
+  struct Connection {
+    net::HttpClient http{};
+    std::uint64_t generation = 0;
+  };
+
   /// `seeds` is not empty. Its first node is used first.
   explicit NodePool(std::vector<client::Endpoint> seeds);
 
@@ -36,18 +43,29 @@ class NodePool {
   bool claim_discovery(TimePoint now, Milliseconds interval);
   void schedule_discovery(TimePoint when);
 
-  /// An idle connection or a new one. No request ever waits for another's connection.
-  net::HttpClient take_connection(const client::Endpoint& node);
-  void return_connection(const client::Endpoint& node, net::HttpClient connection);
+  /// A new connection if `fresh`, or if none is idle. No request waits for another's connection.
+  Connection take_connection(const client::Endpoint& node, bool fresh);
+  void return_connection(const client::Endpoint& node, Connection connection);
+  /// Closes the idle connections to `node` now, and those in use when they are returned. Does
+  /// nothing within drop_interval of the last time.
+  void drop_connections(const client::Endpoint& node, TimePoint now);
 
  private:
+  struct Connections {
+    std::vector<Connection> idle{};
+    std::uint64_t generation = 0;  // connections of an earlier one are not reused
+    TimePoint next_drop{};
+  };
+
   static constexpr std::size_t idle_per_node_max = 32;
+  // An overloaded node times out too, and must not get a handshake for every request.
+  static constexpr Milliseconds drop_interval = std::chrono::seconds(5);
 
   std::set<std::string> seed_urls_;
   mutable std::mutex mutex_;             // guards everything below
   std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last
   TimePoint next_discovery_{};
-  std::map<std::string, std::vector<net::HttpClient>> idle_;  // by URL
+  std::map<std::string, Connections> connections_;  // by URL
 };
 
 }  // namespace ouro::sdk

@@ -38,6 +38,16 @@ FailedAttempt classify(const Error& error) {
   return {std::move(failure), Retry::elsewhere};
 }
 
+bool suggests_cut_off(const Failure& failure) {
+  const std::string& code = failure.code;
+  return code == "quorum_not_met" || code == "no_leader" || code == "auth_unavailable" ||
+         code == "timeout" || code == "connection_lost";
+}
+
+bool needs_reconnect(const Failure& failure, bool long_poll) {
+  return suggests_cut_off(failure) || (long_poll && failure.code == "overloaded");
+}
+
 Milliseconds backoff_limit(unsigned failures) {
   return std::min(Milliseconds(10 << std::min(failures, 7U)), Milliseconds(1000));
 }

@@ -38,6 +38,13 @@ FailedAttempt classify(const ErrorDocument& document);
 /// For an error of net::HttpClient.
 FailedAttempt classify(const Error& error);
 
+/// The node may be cut off, so other connections to it are likely to fail as well.
+bool suggests_cut_off(const Failure& failure);
+
+/// Whether to retry on a new connection, which a load balancer can give to another node. Overload
+/// passes, and handshakes would add to it. But a node can stay at its limit of long polls.
+bool needs_reconnect(const Failure& failure, bool long_poll);
+
 /// The upper bound of the pause after `failures` failures in a row: 20 ms, doubling up to 1 s.
 Milliseconds backoff_limit(unsigned failures);
 

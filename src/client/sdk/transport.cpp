@@ -76,21 +76,22 @@ Outcome<Response> Transport::send(const Request& request) {
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
   const Milliseconds attempt_timeout = std::min(timeout, options_.attempt_timeout);
   bool indeterminate = request.sent_before;
+  bool reconnect = request.reconnect;
   std::set<std::string> excluded;
   Failure last;
   unsigned failures = 0;
   while (const std::optional<client::Endpoint> node = pool_.pick(excluded)) {
     const TimePoint sent = std::chrono::steady_clock::now();
-    Result<net::HttpClientResponse> response = attempt(*node, request, attempt_timeout);
-    std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
+    auto [response, failed] = attempt(*node, request, attempt_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       if (response && options_.discover && !request.timeout) discover(*node);
-      if (!failed) return Response{*std::move(response), sent, indeterminate};
+      if (!failed) return Response{*std::move(response), *node, sent, indeterminate};
     }
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
     last = std::move(failed->failure);
     if (failed->retry == FailedAttempt::Retry::never) break;
-    pool_.report_failure(*node);
+    report_failure(*node, last);
+    reconnect = needs_reconnect(last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
     // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
     // evaded that way.
@@ -102,8 +103,13 @@ Outcome<Response> Transport::send(const Request& request) {
   return last;
 }
 
-Result<net::HttpClientResponse> Transport::attempt(const client::Endpoint& node,
-                                                   const Request& request, Milliseconds timeout) {
+void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
+  pool_.report_failure(node);
+  if (suggests_cut_off(failure)) pool_.drop_connections(node, std::chrono::steady_clock::now());
+}
+
+Transport::Attempt Transport::attempt(const client::Endpoint& node, const Request& request,
+                                      Milliseconds timeout, bool reconnect) {
   net::HttpClientRequest http;
   http.method = request.method;
   http.host = node.host;
@@ -122,10 +128,12 @@ Result<net::HttpClientResponse> Transport::attempt(const client::Endpoint& node,
   http.response_body_max = response_size_max;
   if (node.tls)
     http.tls = net::HttpClientTls{options_.ca_file, options_.cert_file, options_.key_file};
-  net::HttpClient connection = pool_.take_connection(node);
-  Result<net::HttpClientResponse> response = connection.send(http);
-  if (response) pool_.return_connection(node, std::move(connection));
-  return response;
+  NodePool::Connection connection = pool_.take_connection(node, reconnect);
+  Result<net::HttpClientResponse> response = connection.http.send(http);
+  std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
+  if (response && !(failed && needs_reconnect(failed->failure, request.long_poll)))
+    pool_.return_connection(node, std::move(connection));
+  return {std::move(response), std::move(failed)};
 }
 
 void Transport::discover(const client::Endpoint& source) {
@@ -133,7 +141,8 @@ void Transport::discover(const client::Endpoint& source) {
   if (!pool_.claim_discovery(now, discovery_retry_interval)) return;
   const Request request{.target = "/v1/ring", .sends_timeout = false};
   const Result<net::HttpClientResponse> response =
-      attempt(source, request, std::min(discovery_timeout, options_.attempt_timeout));
+      attempt(source, request, std::min(discovery_timeout, options_.attempt_timeout), false)
+          .response;
   if (!response || response->status != 200) return;
   const Outcome<std::vector<client::Endpoint>> members = decode_members(response->body);
   if (!members) return;

@@ -29,6 +29,9 @@ struct Request {
   std::string_view accepted_code{};
   /// How long the node may hold the request besides its timeout, as for a long poll.
   Milliseconds hold{};
+  /// It waits for an event, and counts against the node's limit of such requests.
+  bool long_poll = false;
+  bool reconnect = false;     ///< The first attempt uses a new connection.
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
   /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
   std::optional<Milliseconds> timeout{};
@@ -38,6 +41,7 @@ struct Request {
 };
 
 struct Response : net::HttpClientResponse {
+  client::Endpoint node{};
   TimePoint sent{};                  ///< When the successful attempt began.
   bool after_indeterminate = false;  ///< An earlier attempt may have been applied as well.
 };
@@ -58,12 +62,20 @@ class Transport {
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
   Outcome<Response> send(const Request& request);
 
+  /// Moves later requests to the next node, and to new connections if this one may be cut off.
+  void report_failure(const client::Endpoint& node, const Failure& failure);
+
   const ClientOptions& options() const { return options_; }
   std::vector<client::Endpoint> nodes() const { return pool_.nodes(); }
 
  private:
-  Result<net::HttpClientResponse> attempt(const client::Endpoint& node, const Request& request,
-                                          Milliseconds timeout);
+  struct Attempt {
+    Result<net::HttpClientResponse> response;
+    std::optional<FailedAttempt> failed;  ///< Absent if the response is the result of the call.
+  };
+
+  Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
+                  bool reconnect);
   void discover(const client::Endpoint& source);
 
   const ClientOptions options_;

@@ -40,7 +40,7 @@ Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
 }
 
 Outcome<void> Watch::poll(Milliseconds wait) {
-  Request request{.target = target_, .hold = wait, .sends_timeout = false};
+  Request request{.target = target_, .hold = wait, .long_poll = true, .sends_timeout = false};
   add_parameter(request.target, "timeout", std::to_string(wait.count()));
   add_parameter(request.target, "since", after_events_);
   const Outcome<Response> response = transport_->send(request);

@@ -48,12 +48,13 @@ def _chunks(operations: list[_Pending]) -> Iterator[list[_Pending]]:
         yield list(chunk.values())
 
 
-def _send(transport: Transport, pending: list[_Pending]) -> list[_Pending]:
-    """Sends one request and returns the operations to retry."""
+def _send(transport: Transport, pending: list[_Pending], reconnect: bool) -> tuple[list[_Pending], bool]:
+    """Sends one request. Returns the operations to retry, and whether to do so on a new connection."""
     request = Request("POST", "/v1/batch", body={"ops": [each.json for each in pending]}, writes=True,
-                      hold=transport.attempt_timeout, sends_timeout=False)  # the node may queue a batch
+                      hold=transport.attempt_timeout,  # the node may queue a batch
+                      reconnect=reconnect, sends_timeout=False)
     response = transport.send(request)
-    again = []
+    again, cut_off = [], None
     with request.decoding():
         for each, result in zip(pending, response.json()["results"], strict=True):
             each.indeterminate |= each.writes and response.after_indeterminate
@@ -64,7 +65,11 @@ def _send(transport: Transport, pending: list[_Pending]) -> list[_Pending]:
             each.fail(failed.error(failed.indeterminate))
             if failed.retry is Retry.LATER:
                 again.append(each)
-    return again
+            if failed.suggests_cut_off:
+                cut_off = failed
+    if cut_off:  # such a node responds with 200, and fails the operations one by one
+        transport.report_failure(response.node, cut_off)
+    return again, cut_off is not None
 
 
 def run_batch(transport: Transport, bucket: str, operations: Iterable[Op]) -> list[Result | Error]:
@@ -72,12 +77,12 @@ def run_batch(transport: Transport, bucket: str, operations: Iterable[Op]) -> li
     everything = [_Pending(bucket, operation) for operation in operations]
     stopped: Error | None = None
     for pending in _chunks(everything):
-        deadline = time.monotonic() + transport.timeout
+        deadline, reconnect = time.monotonic() + transport.timeout, False
         try:
             if stopped:
                 raise NotApplied(stopped.code, f"not sent, because an earlier request failed: {stopped.detail}")
             for rounds in itertools.count(1):
-                pending = _send(transport, pending)
+                pending, reconnect = _send(transport, pending, reconnect)
                 if not pending or not back_off(rounds, deadline):
                     break
         except Error as error:

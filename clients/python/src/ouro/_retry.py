@@ -6,6 +6,9 @@ from dataclasses import dataclass
 
 from .errors import Error, NotApplied, OutcomeUnknown
 
+# What a node returns while it is cut off from the others, and what a broken path to it looks like.
+CUT_OFF_CODES = ("quorum_not_met", "no_leader", "auth_unavailable", "timeout", "connection_lost")
+
 
 class Retry(enum.Enum):
     NEVER = enum.auto()
@@ -21,6 +24,18 @@ class FailedAttempt:
     indeterminate: bool  # of this attempt alone, taken as a write
     status: int = 0
     retry_after: int = 0
+
+    @property
+    def suggests_cut_off(self) -> bool:
+        """The node may be cut off, so other connections to it are likely to fail as well."""
+        return self.code in CUT_OFF_CODES
+
+    def needs_reconnect(self, long_poll: bool) -> bool:
+        """Whether to retry on a new connection, which a load balancer can give to another node.
+
+        Overload passes, and handshakes would add to it. But a node can stay at its limit of long polls.
+        """
+        return self.suggests_cut_off or (long_poll and self.code == "overloaded")
 
     def error(self, indeterminate: bool, idempotency_key: str | None = None) -> Error:
         """The error of a call that ends with this attempt, given whether any of its attempts may have applied."""

@@ -13,13 +13,13 @@ import urllib3
 from urllib3 import exceptions
 from urllib3.util.ssl_match_hostname import CertificateError
 
+from ._connections import Connections
 from ._nodes import Node, NodeList
 from ._retry import FailedAttempt, Retry, back_off, classify, new_idempotency_key
 from ._wire import Json, to_text
 from .errors import NotApplied, OutcomeUnknown
 from .values import Data
 
-IDLE_CONNECTIONS_PER_NODE = 32
 HEADER_NAME = re.compile(r"[-\w!#$%&'*+.^`|~]+", re.ASCII)
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 # In TLS 1.3, a server rejects a client certificate after the client's handshake, before it reads any request.
@@ -40,6 +40,8 @@ class Request:
     sent_before: bool = False  # an attempt outside this call may have been applied
     accepted_code: str = ""  # an error code that is a regular response, such as not_found
     hold: float = 0  # how long the node may hold the request besides its timeout, as for a long poll
+    long_poll: bool = False  # it waits for an event, and counts against the node's limit of such requests
+    reconnect: bool = False  # the first attempt uses a new connection
     sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
     timeout: float | None = None  # replaces the client's; such a request is urgent and never waits for discovery
 
@@ -62,6 +64,7 @@ class Response:
     status: int
     headers: Mapping[str, str]  # names in lower case
     body: bytes
+    node: Node
     sent: float  # when the attempt began, by time.monotonic()
     after_indeterminate: bool = False  # an earlier attempt may have been applied as well
 
@@ -94,7 +97,7 @@ class Transport:
                  attempt_timeout: float) -> None:
         self.nodes, self.timeout, self.attempt_timeout = nodes, timeout, attempt_timeout
         self._token, self._tls, self._discovers = token, tls, discover
-        self._pools: dict[tuple[int, Node], urllib3.HTTPConnectionPool] = {}
+        self._pools: dict[tuple[int, Node], Connections] = {}  # by process id and node
 
     def send(self, request: Request) -> Response:
         """The first response that is a success, has siblings, or has the accepted code.
@@ -103,11 +106,11 @@ class Transport:
         """
         timeout = request.timeout or self.timeout
         deadline = time.monotonic() + timeout + request.hold
-        indeterminate, failures = request.sent_before, 0
+        indeterminate, reconnect, failures = request.sent_before, request.reconnect, 0
         excluded: set[Node] = set()
         while node := self.nodes.pick(excluded):
             # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-            outcome = self._attempt(node, request, min(timeout, self.attempt_timeout))
+            outcome = self._attempt(node, request, min(timeout, self.attempt_timeout), reconnect)
             if isinstance(outcome, Response):
                 self._discover(node, request)
                 outcome.after_indeterminate = indeterminate
@@ -117,7 +120,8 @@ class Transport:
             if last.retry is Retry.NEVER:
                 self._discover(node, request)
                 break
-            self.nodes.report_failure(node)
+            self.report_failure(node, last)
+            reconnect = last.needs_reconnect(request.long_poll)
             if last.retry is Retry.ELSEWHERE:
                 excluded.add(node)
             failures += 1
@@ -127,27 +131,21 @@ class Transport:
                 break
         raise last.error(indeterminate, request.idempotency_key)
 
+    def report_failure(self, node: Node, failed: FailedAttempt) -> None:
+        """Moves later requests to the next node, and to new connections if this one may be cut off."""
+        self.nodes.report_failure(node)
+        if failed.suggests_cut_off:
+            self._pool(node).drop()
+
     def close(self) -> None:
         """Closes the idle connections. Later requests open new ones."""
         pools, self._pools = self._pools, {}
         for pool in list(pools.values()):
             pool.close()
 
-    def _pool(self, node: Node) -> urllib3.HTTPConnectionPool:
-        """A pool never makes a request wait for another's connection, and is not shared across fork()."""
+    def _pool(self, node: Node) -> Connections:
         key = (os.getpid(), node)
-        if pool := self._pools.get(key):
-            return pool
-        if node.tls:
-            context = self._tls or ssl.create_default_context()
-            # urllib3 1.26 does not tell the context an IP address, so urllib3 matches the host name itself.
-            context.check_hostname = False
-            pool = urllib3.HTTPSConnectionPool(
-                node.host, node.port, maxsize=IDLE_CONNECTIONS_PER_NODE, ssl_context=context,
-                cert_reqs="CERT_REQUIRED", assert_hostname=node.host)
-        else:
-            pool = urllib3.HTTPConnectionPool(node.host, node.port, maxsize=IDLE_CONNECTIONS_PER_NODE)
-        return self._pools.setdefault(key, pool)
+        return self._pools.get(key) or self._pools.setdefault(key, Connections(node, self._tls))
 
     def _headers(self, request: Request) -> dict[str, str]:
         headers = {**request.headers, "Idempotency-Key": request.idempotency_key or "",
@@ -161,7 +159,18 @@ class Transport:
         return {name: value.encode(errors="surrogateescape").decode("latin-1")
                 for name, value in headers.items() if value or name.startswith("Ouro-Meta-")}
 
-    def _attempt(self, node: Node, request: Request, timeout: float) -> Response | FailedAttempt:
+    def _attempt(self, node: Node, request: Request, timeout: float, reconnect: bool) -> Response | FailedAttempt:
+        pool, reusable = self._pool(node), False
+        connection = pool.take(fresh=reconnect)
+        try:
+            outcome = self._exchange(connection.http, node, request, timeout)
+            reusable = isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll)
+            return outcome
+        finally:
+            pool.release(connection, reusable)
+
+    def _exchange(self, http: urllib3.HTTPConnectionPool, node: Node, request: Request,
+                  timeout: float) -> Response | FailedAttempt:
         query = {name: value for name, value in request.query.items() if value}
         if request.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
@@ -169,13 +178,13 @@ class Transport:
         body = json.dumps(request.body).encode() if isinstance(request.body, dict) else request.body
         sent = time.monotonic()
         try:
-            raw = self._pool(node).urlopen(
+            raw = http.urlopen(
                 request.method, target, body=body, headers=self._headers(request), retries=False, redirect=False,
                 timeout=urllib3.Timeout(connect=timeout, read=timeout + request.hold), enforce_content_length=True)
         except (exceptions.HTTPError, OSError) as error:
             return _transport_failure(node, error)
         headers = {name.lower(): to_text(value.encode("latin-1")) for name, value in raw.headers.items()}
-        response = Response(raw.status, headers, raw.data, sent)
+        response = Response(raw.status, headers, raw.data, node, sent)
         if 200 <= raw.status <= 300:
             return response
         try:
@@ -190,7 +199,7 @@ class Transport:
         if not self._discovers or after.timeout or not self.nodes.claim_discovery():
             return
         request = Request("GET", "/v1/ring", sends_timeout=False)
-        outcome = self._attempt(source, request, min(2, self.attempt_timeout))
+        outcome = self._attempt(source, request, min(2, self.attempt_timeout), reconnect=False)
         if isinstance(outcome, Response):
             with contextlib.suppress(NotApplied), request.decoding():  # the known nodes remain
                 self.nodes.set_members(source, [Node.parse(node["http"]) for node in outcome.json()["nodes"]])

@@ -18,7 +18,8 @@ def _queue_for_lock(transport: Transport, bucket: str, name: str, lease: Lease, 
     while True:
         hold = math.ceil(min(max(end - time.monotonic(), 0), REQUEST_WAIT_SECONDS_MAX))
         request = Request("POST", bucket_path("locks", bucket) + "/", {"key": name},
-                          body={"lease": lease.id, "wait": hold}, writes=True, sent_before=indeterminate, hold=hold)
+                          body={"lease": lease.id, "wait": hold}, writes=True, sent_before=indeterminate, hold=hold,
+                          long_poll=hold > 0)
         response = transport.send(request)
         indeterminate = response.after_indeterminate
         kind = OutcomeUnknown if indeterminate else NotApplied

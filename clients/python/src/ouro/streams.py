@@ -60,7 +60,7 @@ class Event:
 
 
 class Watch(Iterator[Event]):
-    """Iterating blocks until the next event.
+    """Iterating blocks until the next event. Leaves a node that fails, is cut off or has too many watches.
 
     Raises NotApplied with watch_ended if the bucket is dropped, and with cursor_too_old. After any other Error,
     iterating again resumes.
@@ -102,7 +102,7 @@ class Watch(Iterator[Event]):
     def _poll(self, wait: float) -> None:
         query = {"feed": "longpoll", "prefix": self._prefix, "since": self._after_events,
                  "timeout": str(round(wait * 1000))}
-        request = Request("GET", self._path, query, hold=wait, sends_timeout=False)
+        request = Request("GET", self._path, query, hold=wait, long_poll=True, sends_timeout=False)
         response = self._transport.send(request)
         with request.decoding():
             page = response.json()

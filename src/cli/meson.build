@@ -89,6 +89,7 @@ cli_units = {
     'commands/node_table.cpp',
     'commands/recover_report.cpp',
     'commands/watch.cpp',
+    'commands/watch_failover.cpp',
   ),
 }
 

@@ -1,6 +1,6 @@
 # The steps of a user on real processes; each file starts clusters of its own on free ports.
 foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'http_client', 'interchange', 'many', 'metrics', 'notify', 'online_backup', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
-    'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'watch']
+    'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'watch', 'watch_command']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],

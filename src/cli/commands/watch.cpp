@@ -1,6 +1,7 @@
 // `ouro watch`: what changes, as it happens.
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/scans.hpp"
+#include "cli/commands/watch_failover.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -9,16 +10,20 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr unsigned wait_ms = 30'000;
+/// Bounds the time that it takes to notice a node that hangs.
+constexpr unsigned wait_ms = 10'000;
+/// What a node may need to start and finish a poll, besides the wait.
+constexpr unsigned poll_overhead_ms = 3'000;
 constexpr std::chrono::milliseconds try_again = 500ms;
-/// A node may end while it is asked; another is found, or it comes back.
-constexpr int failures_max = 20;
+/// Rounds in a row in which every node failed.
+constexpr int failed_rounds_max = 20;
 constexpr unsigned not_modified = 304;
 
 struct WatchArguments {
@@ -27,8 +32,10 @@ struct WatchArguments {
 };
 
 std::string target_of(const WatchArguments& arguments, const std::string& cursor) {
+  // "now" is turned into a cursor at once: a poll that failed later would lose the changes since.
+  const unsigned wait = cursor == "now" || cursor.empty() ? 1 : wait_ms;
   std::string target = "/v1/watch/" + percent_encode(arguments.bucket, false) +
-                       "?feed=longpoll&timeout=" + std::to_string(wait_ms) +
+                       "?feed=longpoll&timeout=" + std::to_string(wait) +
                        "&since=" + percent_encode(cursor, false);
   if (!arguments.prefix.empty()) target += "&prefix=" + percent_encode(arguments.prefix, false);
   return target;
@@ -42,23 +49,31 @@ void print(const Json& event, const WatchArguments& arguments) {
   fmt::print("{:<7} {}\n", event.value("event", "put"), for_standard_output(listed_key(event)));
 }
 
+/// A 5xx without a code comes from a proxy whose node is gone.
+bool may_succeed_elsewhere(const Result<client::Answer>& answer) {
+  return !answer || answer->retryable || (answer->status >= 500 && answer->code.empty());
+}
+
 int watch(const WatchArguments& arguments) {
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
+  Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  WatchFailover nodes(*std::move(connection));
   Reach reach = arguments.reach;
-  reach.timeout_ms = wait_ms;
+  reach.timeout_ms = wait_ms + poll_overhead_ms;
   std::string cursor = arguments.since;
-  for (int failures = 0;;) {
+  for (int failed_rounds = 0;;) {
+    nodes.discover();
     const Result<client::Answer> answer =
-        ask(*client, reach, {"GET", target_of(arguments, cursor)});
+        ask(nodes.client(), reach, {"GET", target_of(arguments, cursor)});
     const bool quiet = answer && answer->status == not_modified;
     if (!quiet && (!answer || !answer->ok())) {
-      const bool passing = !answer || answer->retryable;
-      if (!passing || ++failures > failures_max) return tell_failure(answer, false);
+      if (!may_succeed_elsewhere(answer)) return tell_failure(answer, false);
+      if (!nodes.advance()) continue;
+      if (++failed_rounds > failed_rounds_max) return tell_failure(answer, false);
       pause_for(try_again);
       continue;
     }
-    failures = 0;
+    failed_rounds = 0;
     if (quiet) continue;
     const Json changes = Json::parse(answer->body, nullptr, false);
     if (!changes.is_object())

@@ -1,0 +1,45 @@
+// The node that `ouro watch` polls, and the one that it moves to after a failure.
+#pragma once
+
+#include "cli/connection.hpp"
+#include "client/client.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace ouro::cli {
+
+/// Tries nodes in rounds: each named node in order, then one other member of their cluster. The
+/// named nodes come up in every round because they may be a load balancer, behind which the members
+/// cannot be reached. With a token, no other members are used. For one thread.
+class WatchFailover {
+ public:
+  explicit WatchFailover(Connection connection);
+
+  /// The client for the current node.
+  client::Client& client() { return client_; }
+
+  /// Reads the members from the current node, if that is due.
+  void discover();
+
+  /// Closes the connection and moves to the next node. True if that begins a new round.
+  bool advance();
+
+ private:
+  void connect_to(const client::Endpoint& node);
+  /// False if the current node does not respond as a member of the cluster.
+  bool read_members();
+
+  Connection connection_;
+  client::Endpoint node_;
+  client::Client client_;
+  std::size_t position_ = 0;  // in the round: the index of a named node, or their count
+  std::string cluster_id_;
+  std::vector<client::Endpoint> members_;  // without the named nodes
+  std::size_t next_member_ = 0;
+  std::chrono::steady_clock::time_point next_discovery_{};
+};
+
+}  // namespace ouro::cli

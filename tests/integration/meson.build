@@ -19,6 +19,11 @@ foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_di
     depends: [ouro, process_campaign], suite: 'integration', timeout: 600)
 endforeach
 
+# Delayed and cut links. It has deadlines of seconds, so it runs alone.
+test('network_test', find_program('python3'), args: ['-B', files('network_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
+  depends: ouro, suite: 'integration', timeout: 600)
+
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', find_program('python3'),
   args: ['-B', files('../../bench/churn.py'), '--quick'],

@@ -11,6 +11,7 @@ suites += {'kv': [
     'feed/feed_cursor_test.cpp',
     'feed/feed_messages_test.cpp',
     'feed/log_retention_test.cpp',
+    'feed/prefix_index_test.cpp',
     'scan/coverage_test.cpp',
     'scan/list_cursor_test.cpp',
     'scan/list_items_test.cpp',

@@ -20,14 +20,17 @@ Result<std::vector<ClockHash>> read_clock_hashes(engine::Db& db) {
   return hashes;
 }
 
-void ArcActivity::show(std::span<const ClockHash> clocks) {
+std::size_t ArcActivity::show(std::span<const ClockHash> clocks) {
   const std::uint64_t number = last_ + 1;
+  std::size_t changed = 0;
   for (const ClockHash& clock : clocks) {
     Noted& noted = clocks_[clock.arc];
     if (noted.number != 0 && noted.hash == clock.hash) continue;
     noted = {clock.hash, number};
     last_ = number;
+    ++changed;
   }
+  return changed;
 }
 
 // While the arcs are doubled there are clocks of whole arcs and of their halves.

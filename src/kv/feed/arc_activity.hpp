@@ -4,6 +4,7 @@
 #include "engine/db.hpp"
 #include "kv/model/storage_key.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -25,7 +26,8 @@ Result<std::vector<ClockHash>> read_clock_hashes(engine::Db& db);
 /// came after a number misses none. A value for one event loop.
 class ArcActivity {
  public:
-  void show(std::span<const ClockHash> clocks);
+  /// Returns how many of the clocks have changed.
+  std::size_t show(std::span<const ClockHash> clocks);
 
   /// The number of the last change there was.
   std::uint64_t last() const { return last_; }

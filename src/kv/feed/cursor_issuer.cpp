@@ -77,7 +77,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
   if (!written && fits_request_line(whole)) co_return whole;
   if (!written) co_return base_failure(written.error(), "store");
   const FeedCursor relative = relative_to(position, position, reference);
-  base_.emplace(Base{reference, std::move(position)});
+  base_.emplace(Base{reference, std::move(whole)});
   co_return encode_cursor(relative, bucket_, prefix_);
 }
 
@@ -92,9 +92,10 @@ Task<Outcome<FeedCursor>> CursorIssuer::resolve(std::string token, Instant deadl
   const Outcome<Found> found = co_await coordinator_.get(std::move(get));
   if (!found) co_return base_failure(found.error(), "read");
   if (found->values.empty()) co_return base_expired();
-  Outcome<FeedCursor> stored = decode(found->values.front().value.view());
+  const std::string_view encoded = found->values.front().value.view();
+  Outcome<FeedCursor> stored = decode(encoded);
   if (!stored || stored->arc_count != cursor->arc_count) co_return base_expired();
-  base_.emplace(Base{reference, *stored});
+  base_.emplace(Base{reference, std::string(encoded)});
   co_return resolved_with(*std::move(cursor), *std::move(stored));
 }
 
@@ -103,11 +104,11 @@ bool CursorIssuer::fits_request_line(const std::string& token) const {
 }
 
 std::optional<std::string> CursorIssuer::relative_token(const FeedCursor& position) const {
-  if (!base_ || base_->position.arc_count != position.arc_count ||
-      position.made >= base_->reference.stored + base_reuse_seconds)
-    return std::nullopt;
+  if (!base_ || position.made >= base_->reference.stored + base_reuse_seconds) return std::nullopt;
+  const Outcome<FeedCursor> base = decode(base_->encoded);
+  if (!base || base->arc_count != position.arc_count) return std::nullopt;
   std::string token =
-      encode_cursor(relative_to(position, base_->position, base_->reference), bucket_, prefix_);
+      encode_cursor(relative_to(position, *base, base_->reference), bucket_, prefix_);
   if (token.size() > token_size_max) return std::nullopt;
   return token;
 }

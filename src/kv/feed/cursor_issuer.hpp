@@ -38,7 +38,7 @@ class CursorIssuer {
  private:
   struct Base {
     CursorBase reference;
-    FeedCursor position;
+    std::string encoded;  // a small fraction of the decoded size, and every watch may have one
   };
 
   bool fits_request_line(const std::string& token) const;

@@ -17,12 +17,19 @@ namespace {
 constexpr std::size_t reading_max = 64;
 // How late a change may be noticed. Nothing is read while nothing is written.
 constexpr Duration look_interval = std::chrono::milliseconds(20);
+// Each changed arc makes the askers read it, so a busy node reports less often.
+constexpr Duration look_interval_per_arc = std::chrono::microseconds(250);
+constexpr Duration look_interval_max = std::chrono::milliseconds(100);
 
 }  // namespace
 
 bool FeedSource::is_request(std::uint16_t kind) {
   return kind == static_cast<std::uint16_t>(FeedKind::activity) ||
          kind == static_cast<std::uint16_t>(FeedKind::changes);
+}
+
+bool FeedSource::parks(const Message& request) {
+  return request.kind == static_cast<std::uint16_t>(FeedKind::activity);
 }
 
 Task<Message> FeedSource::answer(Message request, Instant deadline) {
@@ -68,7 +75,9 @@ Task<void> FeedSource::look() {
   auto reading = on_lane<std::vector<ClockHash>>(parts_.lane, std::move(work));
   const Result<std::vector<ClockHash>> hashes = co_await std::move(reading);
   if (!hashes) co_return;  // the disk failed: reads and writes will say so
-  activity_.show(*hashes);
+  const auto changed = static_cast<Duration::rep>(activity_.show(*hashes));
+  look_again_ =
+      std::max(look_again_, now + std::min(changed * look_interval_per_arc, look_interval_max));
   looked_at_ = newest;
 }
 

@@ -31,6 +31,8 @@ class FeedSource {
   explicit FeedSource(Parts parts) : parts_(parts) {}
 
   static bool is_request(std::uint16_t kind);
+  /// True for a request that waits for a change; see PeerHandler::parks().
+  static bool parks(const Message& request);
   Task<Message> answer(Message request, Instant deadline);
 
   Task<Activity> activity(ActivityOrder order, Instant deadline);

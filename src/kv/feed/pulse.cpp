@@ -11,41 +11,44 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// How long a question stays open; what ends here waits as long at most.
-constexpr Duration pulse_patience = 500ms;
+// How long a request stays open on a quiet node. It delays a shutdown by as much. The timeout is
+// twice this, which leaves the same time for the round trip.
+constexpr Duration pulse_wait = 1s;
+constexpr Duration pulse_retry_pause = 500ms;
 
 }  // namespace
 
-Pulse::Listener::Listener(Pulse& pulse)
-    : pulse_(pulse), timer_(pulse.with_.loop.clock().make_timer()), taken_(pulse.count_) {
-  pulse_.listeners_.insert(this);
+Pulse::Listener::Listener(Pulse& pulse, Timer& timer)
+    : pulse_(pulse),
+      entry_(pulse.listeners_.insert(pulse.listeners_.end(), &timer)),
+      taken_(pulse.count_) {
   pulse_.follow_all();
 }
 
-Pulse::Listener::~Listener() { pulse_.listeners_.erase(this); }
+Pulse::Listener::~Listener() { pulse_.listeners_.erase(entry_); }
 
 std::vector<ring::Arc> Pulse::Listener::take() {
+  pulse_.follow_all();  // members may have come
   std::vector<ring::Arc> arcs;
+  if (taken_ == pulse_.count_) return arcs;
   for (ring::Arc arc = 0; arc < pulse_.latest_.size(); ++arc)
     if (pulse_.latest_[arc] > taken_) arcs.push_back(arc);
   taken_ = pulse_.count_;
-  pulse_.follow_all();  // members may have come
   return arcs;
 }
 
-Task<void> Pulse::Listener::wait(Instant deadline) {
-  if (pulse_.count_ == taken_ && !woken_) co_await timer_->wait_until(deadline);
-  woken_ = false;
-}
-
-void Pulse::Listener::wake() {
-  woken_ = true;
-  timer_->wake();
+std::set<NodeId> Pulse::silent_since(Instant time) const {
+  std::set<NodeId> silent;
+  for (const auto& [node, heard] : heard_)
+    if (heard <= time) silent.insert(node);
+  return silent;
 }
 
 void Pulse::follow_all() {
-  for (const cluster::Node& node : with_.metadata.view()->nodes())
-    if (followed_.insert(node.id).second) with_.nursery.spawn(follow(node.id));
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  const Instant now = with_.loop.clock().now();
+  for (const cluster::Node& node : view->nodes())
+    if (heard_.try_emplace(node.id, now).second) with_.nursery.spawn(follow(node.id));
 }
 
 Task<void> Pulse::follow(NodeId node) {
@@ -55,9 +58,10 @@ Task<void> Pulse::follow(NodeId node) {
          with_.metadata.view()->node(node) != nullptr) {
     const Result<Activity> told = co_await ask(node, order);
     if (!told) {
-      co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_patience);
+      co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_retry_pause);
       continue;
     }
+    heard_[node] = with_.loop.clock().now();
     if (told->run == order.run) {
       changed(told->arcs);
     } else {
@@ -68,16 +72,17 @@ Task<void> Pulse::follow(NodeId node) {
     order.run = told->run;
     order.after = told->last;
   }
-  followed_.erase(node);
+  heard_.erase(node);
 }
 
 Task<Result<Activity>> Pulse::ask(NodeId node, ActivityOrder order) {
-  const Instant deadline = with_.loop.clock().now() + pulse_patience;
+  const Instant deadline = with_.loop.clock().now() + pulse_wait;
   if (node == with_.self) co_return co_await source_.activity(order, deadline);
   Message request = encode(order);
+  request.parks = true;
   // A quiet node answers after half of the time.
-  const auto reply = co_await with_.loop.peers().call(
-      node, PeerLane::foreground, std::move(request), deadline + pulse_patience);
+  const auto reply = co_await with_.loop.peers().call(node, PeerLane::foreground,
+                                                      std::move(request), deadline + pulse_wait);
   if (!reply) co_return reply.error();
   co_return decode_activity(*reply);
 }
@@ -89,7 +94,7 @@ void Pulse::changed(const std::vector<ring::Arc>& arcs) {
     if (arc >= latest_.size()) latest_.resize(arc + 1);
     latest_[arc] = count_;
   }
-  for (Listener* const listener : listeners_) listener->timer_->wake();
+  for (Timer* const timer : listeners_) timer->wake();
 }
 
 }  // namespace ouro::kv

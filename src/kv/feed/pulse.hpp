@@ -5,6 +5,8 @@
 #include "kv/replica/part.hpp"
 
 #include <cstdint>
+#include <list>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -17,27 +19,25 @@ class Pulse {
  public:
   Pulse(Collaborators with, FeedSource& source) : with_(with), source_(source) {}
 
-  /// Its owner is woken when an arc has changed.
+  /// Wakes `timer`, which outlives it, when an arc has changed.
   class Listener {
    public:
-    explicit Listener(Pulse& pulse);
+    Listener(Pulse& pulse, Timer& timer);
     ~Listener();
     Listener(const Listener&) = delete;
     Listener& operator=(const Listener&) = delete;
 
     /// The arcs that may have changed since the last call (at first: none), ascending.
     std::vector<ring::Arc> take();
-    /// Until there is something to take, wake() or `deadline`.
-    Task<void> wait(Instant deadline);
-    void wake();
 
    private:
-    friend class Pulse;
     Pulse& pulse_;
-    std::unique_ptr<Timer> timer_;
+    std::list<Timer*>::iterator entry_;
     std::uint64_t taken_;
-    bool woken_ = false;
   };
+
+  /// The members that have been asked since before `time` and have not responded after it.
+  std::set<NodeId> silent_since(Instant time) const;
 
  private:
   void follow_all();
@@ -47,8 +47,8 @@ class Pulse {
 
   Collaborators with_;
   FeedSource& source_;
-  std::set<Listener*> listeners_;
-  std::set<NodeId> followed_;
+  std::list<Timer*> listeners_;
+  std::map<NodeId, Instant> heard_;    // the followed members, and when each last responded
   std::uint64_t count_ = 0;            // of reports
   std::vector<std::uint64_t> latest_;  // by arc: the report that told of it last
 };

@@ -1,7 +1,8 @@
 // How a watch begins.
 #pragma once
 
-#include "kv/feed/client_feed.hpp"
+#include "kv/coordinator.hpp"
+#include "kv/feed/feed_context.hpp"
 #include "kv/feed/watcher.hpp"
 
 namespace ouro::kv {
@@ -10,21 +11,13 @@ namespace ouro::kv {
 class WatchPath final : public Watcher {
  public:
   WatchPath(Collaborators with, FeedSource& source, PageSource& pages, Coordinator& coordinator)
-      : with_(with),
-        source_(source),
-        pages_(pages),
-        coordinator_(coordinator),
-        pulse_(with, source) {}
+      : context_{with, source, pages}, coordinator_(coordinator) {}
 
   Task<Outcome<std::unique_ptr<Feed>>> watch(Watch request) override;
 
  private:
-  Collaborators with_;
-  FeedSource& source_;
-  PageSource& pages_;
+  FeedContext context_;
   Coordinator& coordinator_;
-  Pulse pulse_;
-  std::size_t feeds_ = 0;
 };
 
 }  // namespace ouro::kv

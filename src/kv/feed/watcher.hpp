@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,10 +27,13 @@ struct Changes {
   /// here. Only what changed before this answer is concerned.
   bool resync = false;
   std::string ended;  ///< Not empty: why there will be no more, a sentence.
+  /// Retryable: this node cannot learn of changes. The events and the feed's cursor are valid, and
+  /// the client should continue from that cursor on another node.
+  std::optional<Failure> failure{};
 };
 
-/// What one client follows. It keeps no queue: a client that is slow asks late, and is told what
-/// changed since. For use on its watcher's loop, one call at a time; the watcher outlives it.
+/// What one client follows. Its queue is bounded: a client that is slow asks late, and is told
+/// what changed since. For use on its watcher's loop, one call at a time; the watcher outlives it.
 class Feed {
  public:
   virtual ~Feed() = default;
@@ -51,6 +55,9 @@ struct Watch {
   std::string prefix;  ///< Only keys that begin with it.
   std::string since;   ///< "now", "0" (all keys there are, then what changes), or a cursor.
   Instant deadline;    ///< For the beginning only.
+  /// The client waits only briefly, so the changes after a cursor are read from the replicas at
+  /// once. Otherwise the newest of them may follow a moment after the watch has begun.
+  bool brief = false;
 };
 
 /// Serves the clients of one event loop; for use on that loop only.
@@ -59,7 +66,7 @@ class Watcher {
   virtual ~Watcher() = default;
 
   /// Failures: invalid_argument (a bucket that is not watched, a cursor of something else),
-  /// cursor_too_old, overloaded (too many clients watch), quorum_not_met and timeout.
+  /// cursor_too_old, overloaded, quorum_not_met and timeout.
   virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Watch request) = 0;
 };
 

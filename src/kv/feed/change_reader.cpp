@@ -1,0 +1,342 @@
+#include "kv/feed/change_reader.hpp"
+
+#include "base/check.hpp"
+#include "base/hash.hpp"
+#include "kv/feed/prefix_index.hpp"
+#include "kv/flow/when_all.hpp"
+#include "kv/model/context.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/scan/arc_reader.hpp"
+#include "kv/scan/list_items.hpp"
+#include "kv/scan/resume_position.hpp"
+#include "kv/storage/transfer_scan.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t asked_at_once = 64;
+constexpr std::uint32_t keys_at_once = 1000;
+// How long a replica may be away that could name what the others have trimmed.
+constexpr Duration lost_time = 10s;
+
+std::size_t majority(std::size_t replicas) { return replicas / 2 + 1; }
+
+}  // namespace
+
+SharedClock united(const SharedClock& one, const SharedClock& other) {
+  if (one == other || one->covers(*other)) return one;
+  if (other->covers(*one)) return other;
+  DotSet both = *one;
+  both.add(*other);
+  return std::make_shared<const DotSet>(std::move(both));
+}
+
+ChangeReader::ChangeReader(Parts parts, std::shared_ptr<const cluster::View> view,
+                           std::string bucket, std::string prefix)
+    : context_(parts.context),
+      sink_(parts.sink),
+      timer_(parts.timer),
+      view_(std::move(view)),
+      bucket_(std::move(bucket)),
+      prefix_(std::move(prefix)),
+      listener_(context_.pulse, timer_) {}
+
+bool ChangeReader::refresh_view() {
+  std::shared_ptr<const cluster::View> view = context_.with.metadata.view();
+  if (view == view_) return true;
+  const cluster::BucketProperties& bucket = view->bucket(bucket_);
+  if (!bucket.watch || bucket.generation != properties().generation ||
+      bucket.family() != properties().family() ||
+      view->ring().arc_count() != view_->ring().arc_count())
+    return false;
+  view_ = std::move(view);
+  // The arcs may have other replicas now.
+  for (const auto& [id, arc] : arcs_)
+    if (arc.told) due_.insert(id);
+  timer_.wake();
+  return true;
+}
+
+void ChangeReader::add(ring::Arc arc, SharedClock told) {
+  check(!arcs_.contains(arc));
+  (told ? due_ : unlisted_).insert(arc);
+  arcs_[arc].told = std::move(told);
+  timer_.wake();
+}
+
+void ChangeReader::resume_listing(const PartialListing& listing) {
+  if (!unlisted_.contains(listing.arc)) return;
+  Arc& arc = arcs_.at(listing.arc);
+  arc.position = listing.position;
+  arc.listed_since = listing.since;
+}
+
+void ChangeReader::widen(std::string_view prefix) {
+  prefix_.resize(common_prefix(prefix_, prefix).size());
+}
+
+void ChangeReader::hand_over(const std::function<bool(ring::Arc, const SharedClock&)>& take) {
+  std::erase_if(arcs_, [&](const auto& entry) {
+    if (!entry.second.told || !take(entry.first, entry.second.told)) return false;
+    due_.erase(entry.first);
+    later_.erase(entry.first);
+    failed_.erase(entry.first);
+    return true;
+  });
+}
+
+void ChangeReader::describe(FeedCursor& cursor) const {
+  for (const auto& [id, arc] : arcs_) {
+    cursor.arcs[id] = arc.told ? std::optional(*arc.told) : std::nullopt;
+    if (!arc.told && !arc.position.empty() && !cursor.listing)
+      cursor.listing = PartialListing{id, arc.position, arc.listed_since};
+  }
+}
+
+void ChangeReader::collect() {
+  if (!due_.empty()) return;
+  behind_ = false;
+  // An arc that is not listed yet has no clock to compare with: its whole log would seem new.
+  for (const ring::Arc arc : listener_.take())
+    if (arcs_.contains(arc) && !unlisted_.contains(arc)) due_.insert(arc);
+  std::erase_if(later_, [this, now = context_.now()](const auto& entry) {
+    if (entry.second > now) return false;
+    due_.insert(entry.first);
+    return true;
+  });
+}
+
+Instant ChangeReader::next_retry() const {
+  Instant first = Instant::max();
+  for (const auto& [arc, again] : later_) first = std::min(first, again);
+  return first;
+}
+
+Task<std::size_t> ChangeReader::read_some() {
+  ChangesOrder order;
+  order.bucket = bucket_;
+  order.generation = properties().generation;
+  order.prefix = prefix_;
+  std::vector<ring::Arc> asked;
+  while (!due_.empty() && asked.size() < asked_at_once) {
+    asked.push_back(due_.extract(due_.begin()).value());
+    order.arcs.push_back({asked.back(), *arcs_.at(asked.back()).told});
+  }
+  const std::size_t prefix_size = prefix_.size();
+  const std::shared_ptr<const cluster::View> view = view_;
+  NewsByArc news = co_await ask_replicas(view, std::move(order));
+  if (prefix_.size() != prefix_size) {  // widened meanwhile, so keys may be missing
+    due_.insert(asked.begin(), asked.end());
+    co_return asked.size();
+  }
+  std::vector<Task<void>> reads;
+  for (const ring::Arc arc : asked) {
+    std::optional<Round> round = round_of(arc, news[arc], replica_count(*view, arc));
+    if (!round) {
+      note_failure(arc);
+    } else if (round->wanted.empty()) {
+      finish(*std::move(round), {});
+    } else {
+      arcs_.at(arc).reading = true;
+      reads.push_back(read_keys(*std::move(round)));
+    }
+  }
+  co_await when_all(context_.clock(), std::move(reads));
+  co_return asked.size();
+}
+
+Task<ArcClocks> ChangeReader::read_clocks(std::set<ring::Arc> arcs) {
+  ChangesOrder order;
+  order.clocks_only = true;
+  for (const ring::Arc arc : arcs) order.arcs.push_back({arc, {}});
+  const std::shared_ptr<const cluster::View> view = view_;
+  NewsByArc news = co_await ask_replicas(view, std::move(order));
+  ArcClocks clocks(view_->ring().arc_count());
+  for (const ring::Arc arc : arcs) {
+    std::vector<DotSet> seen;
+    for (ArcNews& answer : news[arc]) seen.push_back(std::move(answer.seen));
+    // What only some have seen may not be acknowledged yet, and will be reported.
+    const std::size_t needed = majority(replica_count(*view, arc));
+    if (seen.size() >= needed)
+      clocks[arc] = std::make_shared<const DotSet>(in_at_least(seen, needed));
+  }
+  co_return clocks;
+}
+
+std::size_t ChangeReader::replica_count(const cluster::View& view, ring::Arc arc) const {
+  return view.replicas(arc, properties().family()).reads.size();
+}
+
+// Every failure shows as an arc with too few answers.
+Task<NewsByArc> ChangeReader::ask_replicas(std::shared_ptr<const cluster::View> view,
+                                           ChangesOrder order) {
+  Turns::Turn turn(context_.reads, 1);
+  const bool admitted = co_await turn.comes(context_.now() + feed_silence_max);
+  if (!admitted) co_return NewsByArc();
+  order.n = properties().family();
+  Result<NewsByArc> news =
+      co_await ask_for_news(context_.with, context_.source, std::move(view), std::move(order));
+  if (!news) co_return NewsByArc();
+  co_return *std::move(news);
+}
+
+std::optional<ChangeReader::Round> ChangeReader::round_of(ring::Arc arc,
+                                                          const std::vector<ArcNews>& answers,
+                                                          std::size_t replicas) const {
+  if (answers.size() < majority(replicas)) return std::nullopt;
+  Round round{arc, agree(answers, majority(replicas))};
+  round.all_answered = answers.size() == replicas;
+  round.more = std::ranges::any_of(answers, &ArcNews::more);
+  for (std::string& data_key : std::exchange(round.agreed.keys, {})) {
+    const Result<DataKey> name = parse_data_key(data_key);
+    if (name && sink_.wants(name->key)) round.wanted.try_emplace(std::move(data_key));
+  }
+  if (round.wanted.empty()) return round;
+  for (const ArcNews& answer : answers)
+    for (const ChangedKey& key : answer.keys)
+      if (const auto wanted = round.wanted.find(key.data_key); wanted != round.wanted.end())
+        wanted->second.add(key.dots.intersection(round.agreed.told));
+  return round;
+}
+
+Task<void> ChangeReader::read_keys(Round round) {
+  const Instant deadline = context_.now() + feed_silence_max;
+  Turns::Turn turn(context_.reads, 1);
+  const bool admitted = co_await turn.comes(deadline);
+  Outcome<MergedArc> looked = Failure();
+  if (admitted) {
+    LookOrder order;
+    order.n = properties().family();
+    order.arc = round.arc;
+    for (const auto& [data_key, dots] : round.wanted) order.data_keys.push_back(data_key);
+    ArcReader reader({context_.with, context_.pages}, 0);
+    looked = co_await reader.look(view_, std::move(order), deadline);
+  }
+  arcs_.at(round.arc).reading = false;
+  if (!looked) co_return note_failure(round.arc);
+  std::vector<KeyChange> changes;
+  auto found = looked->keys.begin();
+  for (auto& [data_key, dots] : round.wanted) {
+    MergedKey key;
+    if (found != looked->keys.end() && found->data_key == data_key)
+      key = std::move(*found++);
+    else
+      key.data_key = data_key;
+    changes.push_back({event_of(std::move(key), looked->seen), std::move(dots)});
+  }
+  finish(std::move(round), std::move(changes));
+}
+
+void ChangeReader::finish(Round round, std::vector<KeyChange> changes) {
+  note_success(round.arc);
+  Arc& arc = arcs_.at(round.arc);
+  ArcReport report{round.arc, std::move(changes)};
+  report.closed_boots = round.agreed.ended;
+  if (settle_lost(arc, round))
+    report.lost = std::move(round.agreed.lost);
+  else
+    later_[round.arc] = context_.now() + feed_retry_pause;
+  if (round.more) later_[round.arc] = context_.now();
+  behind_ = behind_ || round.more;
+  if (round.agreed.told.empty() && report.lost.empty() && !report.closed_boots) return;
+  DotSet told = *arc.told;
+  told.add(round.agreed.told);
+  told.add(report.lost);
+  report.told = arc.told = std::make_shared<const DotSet>(std::move(told));
+  sink_.report(std::move(report));
+}
+
+// False while a replica that is away may still have the rows that the others have trimmed.
+bool ChangeReader::settle_lost(Arc& arc, const Round& round) const {
+  if (!round.agreed.lost.empty() && !round.all_answered) {
+    if (!arc.lost_since) arc.lost_since = context_.now();
+    if (context_.now() - *arc.lost_since < lost_time) return false;
+  }
+  arc.lost_since.reset();
+  return true;
+}
+
+Task<void> ChangeReader::list_some() {
+  check(is_listing());
+  const ring::Arc first = *unlisted_.begin();
+  PageOrder order;
+  order.n = properties().family();
+  order.bucket = bucket_;
+  order.generation = properties().generation;
+  order.filter.prefix = prefix_;
+  order.keys = keys_at_once;
+  order.start = arcs_.at(first).position;
+  for (auto arc = unlisted_.begin(); arc != unlisted_.end() && order.arcs.size() < asked_at_once;)
+    order.arcs.push_back(*arc++);
+  const KeyFilter filter = order.filter;
+  ArcReader reader({context_.with, context_.pages}, 0);
+  auto pages = co_await reader.read(view_, std::move(order), context_.now() + feed_silence_max);
+  if (!pages) {
+    note_failure(first);
+    co_return co_await sleep_until(context_.clock(), context_.now() + feed_retry_pause);
+  }
+  for (MergedArc& page : *pages) take_page(std::move(page), filter);
+}
+
+void ChangeReader::take_page(MergedArc page, const KeyFilter& filter) {
+  note_success(page.arc);
+  Arc& arc = arcs_.at(page.arc);
+  // Of later writes some may be to keys that were told before: only the first page's are known.
+  arc.listed_since =
+      arc.position.empty() ? page.common : arc.listed_since.intersection(page.common);
+  const std::string passed =
+      page.keys.empty()
+          ? std::max(arc.position, arc_range({page.arc, 1, view_->ring().arc_count()}).start)
+          : page.keys.back().data_key;
+  ArcReport report{page.arc};
+  for (MergedKey& key : page.keys) {
+    ChangeEvent event = event_of(std::move(key), page.seen);
+    if (event.exists) report.changes.push_back({std::move(event), {}});
+  }
+  arc.position = resume_position(page.end, passed, {bucket_, properties().generation, filter});
+  if (page.end.empty()) {
+    report.told = arc.told = std::make_shared<const DotSet>(std::move(arc.listed_since));
+    unlisted_.erase(page.arc);
+    due_.insert(page.arc);
+  }
+  sink_.report(std::move(report));
+}
+
+void ChangeReader::note_failure(ring::Arc id) {
+  Arc& arc = arcs_.at(id);
+  const Instant now = context_.now();
+  if (!arc.failing_since) arc.failing_since = now;
+  if (now - *arc.failing_since >= feed_silence_max) failed_.insert(id);
+  if (arc.told) later_[id] = now + feed_retry_pause;
+}
+
+void ChangeReader::note_success(ring::Arc arc) {
+  arcs_.at(arc).failing_since.reset();
+  failed_.erase(arc);
+}
+
+ChangeEvent ChangeReader::event_of(MergedKey key, const DotSet& seen) const {
+  ChangeEvent event;
+  if (const Result<DataKey> name = parse_data_key(key.data_key)) event.key = name->key;
+  DotSet live;
+  for (const PageValue& value : key.live) live.add(value.dot);
+  DotSet context = seen;
+  context.add(key.rest);
+  context.add(live);
+  event.context = encode_context(hash64(key.data_key), client_context(context, live));
+  const WallTime wall = context_.clock().wall();
+  const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
+  event.exists = item.has_value();
+  if (!item) return event;
+  event.siblings = item->listed.siblings;
+  event.etag = item->listed.newest.etag;
+  return event;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,159 @@
+// Reads the changes of a bucket from its replicas, arc by arc.
+#pragma once
+
+#include "kv/feed/agreement.hpp"
+#include "kv/feed/feed_context.hpp"
+#include "kv/feed/feed_cursor.hpp"
+#include "kv/feed/news_round.hpp"
+#include "kv/feed/watcher.hpp"
+#include "kv/scan/merge_pages.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// A watch fails when its node could not learn of changes for this long.
+constexpr Duration feed_silence_max = std::chrono::seconds(8);
+/// The pause before a read that failed is repeated.
+constexpr Duration feed_retry_pause = std::chrono::milliseconds(200);
+
+/// The clock of an arc. Immutable, so that any number of watches can share it.
+using SharedClock = std::shared_ptr<const DotSet>;
+/// Indexed by arc; null where the clock is not known.
+using ArcClocks = std::vector<SharedClock>;
+
+/// The union of two clocks: one of them, if it covers the other.
+SharedClock united(const SharedClock& one, const SharedClock& other);
+
+struct KeyChange {
+  ChangeEvent event;
+  DotSet dots;  ///< The writes that led to the event; empty if a listing found the key.
+};
+
+/// One step of progress in one arc.
+struct ArcReport {
+  ring::Arc arc = 0;
+  std::vector<KeyChange> changes{};
+  DotSet lost{};              ///< Writes whose keys the dot logs no longer name.
+  bool closed_boots = false;  ///< ArcNews::ended of any replica.
+  SharedClock told{};         ///< All writes that have been reported; null during a listing.
+};
+
+class ChangeSink {
+ public:
+  virtual ~ChangeSink() = default;
+  /// The state of a key that nobody wants is not read, and its changes are passed over.
+  virtual bool wants(std::string_view key) const = 0;
+  virtual void report(ArcReport report) = 0;
+};
+
+/// Keeps for each of its arcs the clock that it has reported. It asks all replicas, whoever they
+/// are by then, for the keys of the writes that are not in that clock, and then reads the state of
+/// those keys. For use on the context's loop, with one read_some() at a time.
+class ChangeReader {
+ public:
+  struct Parts {
+    FeedContext& context;
+    ChangeSink& sink;
+    Timer& timer;  ///< Woken when an arc may have become due.
+  };
+  /// Has no arcs at first. `parts` outlive it.
+  ChangeReader(Parts parts, std::shared_ptr<const cluster::View> view, std::string bucket,
+               std::string prefix);
+
+  const std::shared_ptr<const cluster::View>& view() const { return view_; }
+  /// Adopts the newest view. False, and the view stays, if the clocks mean nothing in it: the arcs
+  /// were split, or the bucket was dropped, is not watched any more or has another family.
+  bool refresh_view();
+
+  /// Reports the writes that are not in `told`. If that is null, the arc's keys are listed first.
+  void add(ring::Arc arc, SharedClock told);
+  /// Continues the listing of an arc that was added without a clock.
+  void resume_listing(const PartialListing& listing);
+  /// Also reports the keys that begin with `prefix`, from the next report of each arc that is not
+  /// being read.
+  void widen(std::string_view prefix);
+  /// Offers each listed arc with its clock, and forgets those that `take` accepts.
+  void hand_over(const std::function<bool(ring::Arc, const SharedClock&)>& take);
+  bool empty() const { return arcs_.empty(); }
+  /// Writes the position of its arcs into `cursor`.
+  void describe(FeedCursor& cursor) const;
+
+  /// Starts a pass over the arcs that may have changed, unless the last pass is unfinished.
+  void collect();
+  bool has_due() const { return !due_.empty(); }
+  bool is_listing() const { return !unlisted_.empty(); }
+  /// Whether the last pass left changes unread because there were too many.
+  bool is_behind() const { return behind_; }
+  /// When collect() finds an arc without the timer being woken; Instant::max() if never.
+  Instant next_retry() const;
+
+  /// Reports the changes of some due arcs, and returns how many arcs it asked for.
+  Task<std::size_t> read_some();
+  /// Reports some of the existing keys.
+  Task<void> list_some();
+  /// The writes that a majority of each arc's replicas has now; null for an arc without a majority.
+  Task<ArcClocks> read_clocks(std::set<ring::Arc> arcs);
+
+  /// True from the moment that the wanted keys of the arc are chosen until they are reported.
+  bool is_reading(ring::Arc arc) const { return arcs_.at(arc).reading; }
+  /// The arcs of which every read has failed for feed_silence_max.
+  const std::set<ring::Arc>& failed() const { return failed_; }
+
+ private:
+  struct Arc {
+    SharedClock told;      ///< Null: the keys are listed first,
+    std::string position;  ///< from this one on.
+    DotSet listed_since;   ///< What all pages so far had seen.
+    /// Writes that no replica names have been missing since then.
+    std::optional<Instant> lost_since;
+    std::optional<Instant> failing_since;
+    bool reading = false;
+  };
+  /// What the replicas said of one arc.
+  struct Round {
+    ring::Arc arc = 0;
+    Agreed agreed{};
+    std::map<std::string, DotSet> wanted{};  ///< By data key.
+    bool all_answered = false;
+    bool more = false;
+  };
+
+  const cluster::BucketProperties& properties() const { return view_->bucket(bucket_); }
+  std::size_t replica_count(const cluster::View& view, ring::Arc arc) const;
+  Task<NewsByArc> ask_replicas(std::shared_ptr<const cluster::View> view, ChangesOrder order);
+  std::optional<Round> round_of(ring::Arc arc, const std::vector<ArcNews>& answers,
+                                std::size_t replicas) const;
+  Task<void> read_keys(Round round);
+  void finish(Round round, std::vector<KeyChange> changes);
+  bool settle_lost(Arc& arc, const Round& round) const;
+  void take_page(MergedArc page, const KeyFilter& filter);
+  void note_failure(ring::Arc arc);
+  void note_success(ring::Arc arc);
+  ChangeEvent event_of(MergedKey key, const DotSet& seen) const;
+
+  FeedContext& context_;
+  ChangeSink& sink_;
+  Timer& timer_;
+  std::shared_ptr<const cluster::View> view_;
+  const std::string bucket_;
+  std::string prefix_;
+  Pulse::Listener listener_;
+  std::map<ring::Arc, Arc> arcs_;
+  std::set<ring::Arc> unlisted_;
+  std::set<ring::Arc> due_;
+  std::map<ring::Arc, Instant> later_;  // due again at that time
+  std::set<ring::Arc> failed_;
+  bool behind_ = false;
+};
+
+}  // namespace ouro::kv

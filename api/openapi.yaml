@@ -244,9 +244,11 @@ paths:
       tags: [scans]
       summary: Watch the changes of a bucket that has the watch property
       description: |
-        The events are put, delete, cursor, resync and end. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
+        The events are put, delete, cursor, resync, end and error. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
         A strong bucket delivers every change exactly once, without a context, in order per shard.
+        If the node cannot learn of changes for 8 seconds, a long poll gets 503 quorum_not_met, and a stream ends with a cursor and an error event
+        whose data is that problem; resume on another node. Past the node's limit on watches and long polls, the response is 503 overloaded.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }

@@ -43,4 +43,5 @@ suites += {'api': [
     'tls_faults_test.cpp',
     'access_test.cpp',
     'strong_requests_test.cpp',
+    'strong_streams_test.cpp',
   ), [api, sim, json]]}

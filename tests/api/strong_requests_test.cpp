@@ -138,11 +138,5 @@ TEST_CASE("each operation of a transaction has the status of its own request") {
         "\n");
 }
 
-TEST_CASE("only the last event of a shard's part of a transaction has an id") {
-  CHECK(strong_change_events({{"a", true, 1, ""}, {"b", false, 0, "next"}}) ==
-        "event: put\ndata: {\"key\":\"a\",\"etag\":\"0000000000000001\"}\n\n"
-        "id: next\nevent: delete\ndata: {\"key\":\"b\"}\n\n");
-}
-
 }  // namespace
 }  // namespace ouro::api::strong_requests_test

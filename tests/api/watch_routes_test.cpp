@@ -102,4 +102,42 @@ TEST_CASE("a cursor that cannot be issued fails a long poll and is retried by a 
   CHECK(next(bench, response).starts_with("id: after3\n"));
 }
 
+TEST_CASE("a stream that cannot learn of changes ends with its events, a cursor and an error") {
+  Bench bench;
+  bench.watcher.told->changes = {changes({}), changes({{"ann", true, 1, "tag", "ctx"}})};
+  bench.watcher.told->changes[1].failure = {kv::FailureCode::quorum_not_met, "cut off", true};
+  const HttpResponse response = bench.ask(HttpMethod::get, "/v1/watch/users");
+  next(bench, response);
+  const std::string last = next(bench, response);
+  const std::string before =
+      "event: put\ndata: {\"key\":\"ann\",\"etag\":\"tag\",\"context\":\"ctx\"}\n\n"
+      "id: after2\nevent: cursor\ndata: {\"cursor\":\"after2\"}\n\nevent: error\ndata: ";
+  REQUIRE(last.starts_with(before));
+  CHECK(last.ends_with("}\n\n"));
+  const Json problem = Json::parse(last.substr(before.size()));
+  CHECK(problem["status"] == 503);
+  CHECK(problem["code"] == "quorum_not_met");
+  CHECK(problem["retryable"] == true);
+  CHECK(next(bench, response).empty());
+}
+
+TEST_CASE("a long poll that cannot learn of changes returns what it has, or else fails") {
+  Bench bench;
+  bench.watcher.told->changes = {changes({{"ann", true, 1, "tag", "ctx"}}), changes({})};
+  for (kv::Changes& each : bench.watcher.told->changes)
+    each.failure = {kv::FailureCode::quorum_not_met, "cut off", true};
+  CHECK(bench.json("/v1/watch/users?feed=longpoll")["events"].size() == 1);
+  CHECK(bench.json("/v1/watch/users?feed=longpoll")["code"] == "quorum_not_met");
+}
+
+TEST_CASE("only a long poll of less than a second is brief") {
+  Bench bench;
+  bench.json("/v1/watch/users?feed=longpoll&timeout=999");
+  CHECK(bench.watcher.asked->brief);
+  bench.json("/v1/watch/users?feed=longpoll&timeout=1000");
+  CHECK_FALSE(bench.watcher.asked->brief);
+  bench.ask(HttpMethod::get, "/v1/watch/users?timeout=1");
+  CHECK_FALSE(bench.watcher.asked->brief);
+}
+
 }  // namespace watch_routes_test

@@ -1,5 +1,6 @@
 // Lists of a bucket's keys, and keys that the server makes.
 #include "api/data/new_key.hpp"
+#include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
 #include "api/http/authorize.hpp"
@@ -22,29 +23,23 @@ namespace {
 /// How long a list that found a node overloaded waits before it looks again.
 constexpr Duration try_again = std::chrono::milliseconds(100);
 
-/// What is missing was said by the lister; here, what the client may do.
-Problem problem_with_list(const kv::Failure& failure) {
-  Problem problem = problem_of(failure);
-  if (failure.code == kv::FailureCode::quorum_not_met)
-    problem.detail += ". Use partial=1 to list the available keys, or retry when the nodes are up";
-  return problem;
+bool has_limit(const Query& query) {
+  return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
 }
 
 /// Lines, a page of them at a time: the next is read when the client has taken the last.
-class Lines final : public HttpBodySource {
+class LineStream final : public HttpBodySource {
  public:
-  /// `left`: how many items there may be; nothing: all there are.
-  Lines(kv::Lister& lister, Clock& clock, const Unsent& unsent, kv::List list,
-        std::optional<std::size_t> left)
-      : lister_(lister),
-        clock_(clock),
-        unsent_(unsent),
-        time_(list.deadline - clock.now()),
-        list_(std::move(list)),
-        left_(left) {}
+  LineStream(std::unique_ptr<PageSource> source, const Call& call, const PageRequest& first)
+      : source_(std::move(source)),
+        clock_(call.services.clock),
+        unsent_(call.unsent),
+        time_(first.deadline - call.request.received),
+        limited_(has_limit(call.query)),
+        page_(first) {}
 
   /// Reads the first page: a list that cannot begin is told as any other failure.
-  Task<std::optional<kv::Failure>> begin() { return read(ready_); }
+  Task<std::optional<Problem>> begin() { return read(ready_); }
 
   Task<Result<SharedBytes>> next() override {
     std::string lines = std::exchange(ready_, std::string());
@@ -52,7 +47,7 @@ class Lines final : public HttpBodySource {
       // The client sees a body that was cut off, behind a line that says why.
       if (broken_) co_return Error{ErrorCode::io, broken_->detail};
       broken_ = co_await read_patiently(lines);
-      if (broken_) lines = problem_line(problem_with_list(*broken_), list_.cursor);
+      if (broken_) lines = problem_line(*broken_, page_.cursor);
     }
     SharedBytes piece(std::move(lines));
     co_return unsent_.count(std::move(piece));
@@ -64,86 +59,87 @@ class Lines final : public HttpBodySource {
 
  private:
   /// The client has a part of the list by now, and would lose more by its end than by waiting.
-  Task<std::optional<kv::Failure>> read_patiently(std::string& lines) {
+  Task<std::optional<Problem>> read_patiently(std::string& lines) {
     const Instant until = clock_.now() + time_;
-    std::optional<kv::Failure> failure = co_await read(lines);
-    while (failure && failure->code == kv::FailureCode::overloaded && !ended_ &&
-           clock_.now() < until) {
+    std::optional<Problem> problem = co_await read(lines);
+    while (problem && problem->code == "overloaded" && !ended_ && clock_.now() < until) {
       co_await sleep_until(clock_, clock_.now() + try_again);
-      if (!unsent_.full()) failure = co_await read(lines);
+      if (!unsent_.full()) problem = co_await read(lines);
     }
-    co_return failure;
+    co_return problem;
   }
 
-  Task<std::optional<kv::Failure>> read(std::string& lines) {
-    kv::List page = list_;
-    page.deadline = clock_.now() + time_;
-    if (left_) page.limit = std::min(*left_, page.limit);
-    const kv::Outcome<kv::Listing> listing = co_await lister_.list(std::move(page));
-    if (!listing) co_return listing.error();
-    lines = listing_lines(*listing, list_.values);
-    if (unsent_.refuses(lines)) {
-      lines.clear();
-      co_return too_much_unsent();
-    }
-    if (listing->partial) lines += partial_line();
-    if (left_) *left_ -= listing->items.size();
-    ended_ = ended_ || !listing->more || left_ == 0u;
-    if (listing->more && left_ == 0u) lines += more_line(listing->cursor);
-    list_.cursor = listing->cursor;
+  Task<std::optional<Problem>> read(std::string& lines) {
+    page_.deadline = clock_.now() + time_;
+    Checked<EncodedPage> page = co_await source_->read(page_);
+    if (!page) co_return page.error();
+    if (unsent_.refuses(page->text)) co_return problem_of(too_much_unsent());
+    lines = std::move(page->text);
+    if (limited_) page_.limit -= std::min(page_.limit, page->items);
+    ended_ = ended_ || !page->more || page_.limit == 0;
+    if (page->more && page_.limit == 0) lines += more_line(page->cursor);
+    page_.cursor = std::move(page->cursor);
     co_return std::nullopt;
   }
 
-  kv::Lister& lister_;
+  std::unique_ptr<PageSource> source_;
   Clock& clock_;
   Unsent unsent_;
-  Duration time_;  // for each page
-  kv::List list_;
-  std::optional<std::size_t> left_;
-  std::string ready_;                  // that next() has not given yet
-  std::optional<kv::Failure> broken_;  // why there are no more
+  Duration time_;                  // for each page
+  bool limited_;                   // page_.limit counts down the items of the whole stream
+  PageRequest page_;               // the next
+  std::string ready_;              // that next() has not given yet
+  std::optional<Problem> broken_;  // why there are no more
   bool ended_ = false;
 };
 
-std::optional<Problem> authorize_list(const Call& call, const kv::List& list) {
+/// A snapshot shows the metadata of values.
+std::optional<Problem> authorize_list(const Call& call, const kv::List& list, bool snapshot) {
   auto denied = check_range(call, Verb::list, list.bucket, list.prefix, list.start, list.end);
-  if (denied || !list.values) return denied;
+  if (denied || !(list.values || snapshot)) return denied;
   return check_range(call, Verb::read, list.bucket, list.prefix, list.start, list.end);
 }
 
-bool has_limit(const Query& query) {
-  return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
+struct OpenedList {
+  std::unique_ptr<PageSource> source;
+  PageRequest first;
+};
+
+Checked<OpenedList> open_list(const Call& call) {
+  const Checked<bool> snapshot = wants_snapshot(call);
+  if (!snapshot) return snapshot.error();
+  const bool is_strong = *snapshot || is_strong_bucket(call.services, call.name.bucket);
+  if (is_strong)
+    if (auto problem = problem_with_shard_list(call)) return *std::move(problem);
+  Checked<kv::List> list = read_list(call);
+  if (!list) return list.error();
+  if (auto denied = authorize_list(call, *list, *snapshot)) return *std::move(denied);
+  PageRequest first{std::move(list->cursor), list->limit, list->deadline,
+                    wants_lines(call.request.head)};
+  return OpenedList{is_strong ? shard_pages(call.services, *list, *snapshot)
+                              : replica_pages(call.services, *std::move(list)),
+                    std::move(first)};
 }
 
 }  // namespace
 
 Task<HttpResponse> list_keys(Call call) {
-  const Checked<bool> snapshot = wants_snapshot(call);
-  if (!snapshot) co_return problem_response(snapshot.error(), call.asked);
-  if (*snapshot || is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await list_strong_keys(std::move(call));
-  Checked<kv::List> list = read_list(call);
+  Checked<OpenedList> list = open_list(call);
   if (!list) co_return problem_response(list.error(), call.asked);
-  if (auto denied = authorize_list(call, *list)) co_return problem_response(*denied, call.asked);
-  const Services& with = call.services;
-  if (wants_lines(call.request.head)) {
+  if (list->first.lines) {
     HttpResponse response = new_response(200, call.asked);
     response.set("Content-Type", "application/x-ndjson");
     vary_by_accept(response);
-    const std::optional<std::size_t> left =
-        has_limit(call.query) ? std::optional(list->limit) : std::nullopt;
     if (call.asked.method == HttpMethod::head) co_return response;
-    const auto lines =
-        std::make_shared<Lines>(with.lister, with.clock, call.unsent, *std::move(list), left);
-    const std::optional<kv::Failure> failure = co_await lines->begin();
-    if (failure) co_return problem_response(problem_with_list(*failure), call.asked);
+    const auto lines = std::make_shared<LineStream>(std::move(list->source), call, list->first);
+    const std::optional<Problem> problem = co_await lines->begin();
+    if (problem) co_return problem_response(*problem, call.asked);
     response.stream = lines;
     co_return response;
   }
-  const bool values = list->values;
-  const kv::Outcome<kv::Listing> listing = co_await with.lister.list(*std::move(list));
-  if (!listing) co_return problem_response(problem_with_list(listing.error()), call.asked);
-  HttpResponse response = json_response(call.asked, listing_json(*listing, values));
+  Checked<EncodedPage> page = co_await list->source->read(std::move(list->first));
+  if (!page) co_return problem_response(page.error(), call.asked);
+  HttpResponse response = json_response(call.asked, std::move(page->text));
   vary_by_accept(response);
   call.unsent.count(response, call.asked);
   co_return response;

@@ -1,5 +1,6 @@
 #include "api/data/watch_json.hpp"
 
+#include "api/http/json.hpp"
 #include "api/http/json_parts.hpp"
 
 #include <utility>
@@ -13,7 +14,7 @@ void put_change(Json& data, const kv::ChangeEvent& event) {
   put_bytes(data, "key", event.key);
   if (event.exists) data["etag"] = event.etag;
   if (event.siblings > 1) data["siblings"] = event.siblings;
-  data["context"] = event.context;
+  if (!event.context.empty()) data["context"] = event.context;
 }
 
 std::string sse(std::string_view name, const Json& data) {
@@ -23,11 +24,12 @@ std::string sse(std::string_view name, const Json& data) {
 
 }  // namespace
 
-std::string changes_events(const kv::Changes& changes) {
+std::string changes_events(const ChangeBatch& changes) {
   std::string text;
-  for (const kv::ChangeEvent& event : changes.events) {
+  for (const auto& [event, id] : changes.events) {
     Json data = Json::object();
     put_change(data, event);
+    if (!id.empty()) text.append("id: ").append(id).append("\n");
     text += sse(name_of(event), data);
   }
   if (changes.resync)
@@ -42,9 +44,13 @@ std::string cursor_event(const std::string& cursor) {
   return "id: " + cursor + "\n" + sse("cursor", {{"cursor", cursor}});
 }
 
-std::string changes_json(const kv::Changes& changes, const std::string& cursor) {
+std::string error_event(const Problem& problem, const Asked& asked) {
+  return "event: error\ndata: " + problem_json(problem, asked.request_id, asked.trace) + "\n";
+}
+
+std::string changes_json(const ChangeBatch& changes, const std::string& cursor) {
   Json events = Json::array();
-  for (const kv::ChangeEvent& event : changes.events) {
+  for (const auto& [event, id] : changes.events) {
     Json entry{{"event", name_of(event)}};
     put_change(entry, event);
     events.push_back(std::move(entry));

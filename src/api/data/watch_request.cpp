@@ -14,6 +14,7 @@ using namespace std::chrono_literals;
 
 constexpr unsigned timeout_ms_max = 600'000;
 constexpr Duration begin_time = 5s;
+constexpr Duration brief_timeout = 1s;
 
 std::optional<Problem> read_one(const std::string& name, const std::string& value,
                                 WatchTerms& terms) {
@@ -38,6 +39,7 @@ Checked<WatchTerms> read_watch(const Call& call) {
     if (auto problem = read_one(name, value, terms)) return *std::move(problem);
   const std::string_view last = call.request.head.field("Last-Event-ID");
   if (!last.empty()) terms.watch.since = last;
+  terms.watch.brief = terms.long_poll && terms.timeout < brief_timeout;
   return terms;
 }
 

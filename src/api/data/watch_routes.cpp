@@ -1,4 +1,5 @@
 // Following the changes of a bucket: as server-sent events, or by long polls.
+#include "api/data/change_source.hpp"
 #include "api/data/watch_json.hpp"
 #include "api/data/watch_request.hpp"
 #include "api/http/authorize.hpp"
@@ -18,29 +19,28 @@ using namespace std::chrono_literals;
 constexpr Duration heartbeat = 15s;
 // A cursor of a large ring has kilobytes: not after every change.
 constexpr Duration cursor_interval = 1s;
-constexpr Duration cursor_timeout = 2s;
 
 /// The events, made as fast as the client takes them.
 class EventStream final : public HttpBodySource {
  public:
-  EventStream(std::unique_ptr<kv::Feed> feed, const Clock& clock)
-      : feed_(std::move(feed)), clock_(clock) {}
+  EventStream(std::unique_ptr<ChangeSource> source, const Call& call)
+      : source_(std::move(source)), clock_(call.services.clock), asked_(call.asked) {}
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
     // At first without waiting, so that the client has a cursor from the beginning.
-    const bool waits = cursor_told_ && !ended_;
-    const Instant until = clock_.now() + (waits ? heartbeat : Duration{});
-    const kv::Changes changes = co_await feed_->next(until);
+    const Duration wait = cursor_told_ && !ended_ ? heartbeat : Duration{};
+    const ChangeBatch changes = co_await source_->next(wait);
     std::string text = changes_events(changes);
-    ended_ = ended_ || !changes.ended.empty();
+    ended_ = ended_ || !changes.ended.empty() || changes.problem;
     moved_ = moved_ || !text.empty();
-    if (cursor_is_due()) {
-      const kv::Outcome<std::string> cursor = co_await feed_->cursor(clock_.now() + cursor_timeout);
+    if (cursor_is_due(changes)) {
+      const Checked<std::string> cursor = co_await source_->cursor();
       if (cursor) text += cursor_event(*cursor);
       cursor_told_ = clock_.now();
       moved_ = !cursor;  // the client's last cursor stays valid until the next attempt
     }
+    if (changes.problem && changes.ended.empty()) text += error_event(*changes.problem, asked_);
     said_all_ = ended_;
     if (text.empty()) text = ": still here\n\n";
     co_return SharedBytes(std::move(text));
@@ -48,50 +48,57 @@ class EventStream final : public HttpBodySource {
 
   void stop(HttpStop) override {
     ended_ = true;
-    feed_->wake();
+    source_->wake();
   }
 
  private:
-  bool cursor_is_due() const {
-    return ended_ || !cursor_told_ || (moved_ && clock_.now() - *cursor_told_ >= cursor_interval);
+  bool cursor_is_due(const ChangeBatch& changes) const {
+    const ChangeSource::StreamStyle style = source_->style();
+    if (!changes.ended.empty()) return style.cursor_after_end;
+    if (ended_ || !cursor_told_ || (style.cursor_as_heartbeat && changes.events.empty()))
+      return true;
+    return moved_ && clock_.now() - *cursor_told_ >= cursor_interval;
   }
 
-  std::unique_ptr<kv::Feed> feed_;
+  std::unique_ptr<ChangeSource> source_;
   const Clock& clock_;
+  const Asked asked_;
   std::optional<Instant> cursor_told_;
   bool moved_ = false;  // since the cursor was told
   bool ended_ = false;  // only last words are left
   bool said_all_ = false;
 };
 
+Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration timeout) {
+  const std::stop_callback on_shutdown(call.services.shutdown, [&source] { source.wake(); });
+  const AccessWatch access(call, [&source] { source.wake(); });
+  const ChangeBatch changes = co_await source.next(timeout);
+  if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);
+  // Changes go first. If the problem lasts, the client's next request meets it.
+  if (changes.problem && changes.events.empty() && !changes.resync)
+    co_return problem_response(*changes.problem, call.asked);
+  const Checked<std::string> cursor = co_await source.cursor();
+  if (!cursor) co_return problem_response(cursor.error(), call.asked);
+  co_return json_response(call.asked, changes_json(changes, *cursor));
+}
+
 }  // namespace
 
 Task<HttpResponse> watch_bucket(Call call) {
-  if (is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await watch_strong_bucket(std::move(call));
   Checked<WatchTerms> terms = read_watch(call);
   if (!terms) co_return problem_response(terms.error(), call.asked);
   if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))
     co_return problem_response(*denied, call.asked);
-  const Services& with = call.services;
-  kv::Outcome<std::unique_ptr<kv::Feed>> feed =
-      co_await with.watcher.watch(std::move(terms->watch));
-  if (!feed) co_return problem_response(problem_of(feed.error()), call.asked);
-  if (terms->long_poll) {
-    const std::stop_callback wake(with.shutdown, [&feed] { (*feed)->wake(); });
-    const AccessWatch access(call, [&feed] { (*feed)->wake(); });
-    const kv::Changes changes = co_await (*feed)->next(with.clock.now() + terms->timeout);
-    if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);
-    const kv::Outcome<std::string> cursor =
-        co_await (*feed)->cursor(with.clock.now() + cursor_timeout);
-    if (!cursor) co_return problem_response(problem_of(cursor.error()), call.asked);
-    co_return json_response(call.asked, changes_json(changes, *cursor));
-  }
+  const auto open =
+      is_strong_bucket(call.services, call.name.bucket) ? shard_changes : replica_changes;
+  OpenedChanges source = co_await open(call.services, std::move(terms->watch));
+  if (!source) co_return problem_response(source.error(), call.asked);
+  if (terms->long_poll) co_return co_await long_poll(call, **source, terms->timeout);
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "text/event-stream");
   response.set("X-Accel-Buffering", "no");  // or nginx would hold events back
   if (call.asked.method != HttpMethod::head)
-    response.stream = std::make_shared<EventStream>(std::move(*feed), with.clock);
+    response.stream = std::make_shared<EventStream>(std::move(*source), call);
   co_return response;
 }
 

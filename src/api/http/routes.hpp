@@ -45,10 +45,6 @@ Task<HttpResponse> delete_strong_value(Call call);
 Task<HttpResponse> add_to_number(Call call);
 Task<HttpResponse> run_txn(Call call);
 
-// strong/list_routes.cpp, strong/change_routes.cpp
-Task<HttpResponse> list_strong_keys(Call call);
-Task<HttpResponse> watch_strong_bucket(Call call);
-
 // strong/lock_routes.cpp
 Task<HttpResponse> grant_lease(Call call);
 Task<HttpResponse> renew_lease(Call call);

@@ -65,11 +65,6 @@ void put_strong_item(std::string& out, const strong::Listed& listed, const stron
   out += '}';
 }
 
-void put_strong_change(Json& data, const strong::Change& change) {
-  put_bytes(data, "key", change.key);
-  if (change.exists) data["etag"] = strong::format_revision(change.etag);
-}
-
 void put_holder(Json& object, strong::Revision lease, strong::Revision token) {
   object["lease"] = strong::format_revision(lease);
   object["token"] = strong::format_revision(token);
@@ -188,32 +183,6 @@ std::string strong_listing_lines(const strong::Listing& listing, const strong::L
     lines += '\n';
   }
   return lines;
-}
-
-std::string strong_change_events(const std::vector<strong::Change>& changes) {
-  std::string text;
-  for (const strong::Change& change : changes) {
-    Json data = Json::object();
-    put_strong_change(data, change);
-    if (!change.cursor.empty()) text.append("id: ").append(change.cursor).append("\n");
-    text.append("event: ").append(change.exists ? "put" : "delete");
-    text.append("\ndata: ").append(dump_json(data)).append("\n");
-  }
-  return text;
-}
-
-std::string strong_changes_json(const std::vector<strong::Change>& changes,
-                                const std::string& cursor, const std::string& ended) {
-  Json events = Json::array();
-  for (const strong::Change& change : changes) {
-    Json entry{{"event", change.exists ? "put" : "delete"}};
-    put_strong_change(entry, change);
-    events.push_back(std::move(entry));
-  }
-  Json document{{"events", std::move(events)}, {"resync", false}};
-  if (!ended.empty()) document["ended"] = ended;
-  document["cursor"] = cursor;
-  return dump_json(document);
 }
 
 std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view) {

@@ -1,4 +1,4 @@
-// The JSON documents and server-sent events of strong buckets. Pure.
+// The JSON documents of strong buckets. Pure.
 #pragma once
 
 #include "kv/request.hpp"
@@ -31,11 +31,6 @@ std::string strong_listing_json(const strong::Listing& listing, const strong::Li
 /// One item per line, after the line {"since"} on the first page of a watched bucket's snapshot.
 std::string strong_listing_lines(const strong::Listing& listing, const strong::List& list,
                                  WallTime now);
-
-std::string strong_change_events(const std::vector<strong::Change>& changes);
-/// The response of a long poll. `ended`, unless empty, is why there will be no more changes.
-std::string strong_changes_json(const std::vector<strong::Change>& changes,
-                                const std::string& cursor, const std::string& ended);
 
 std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view);
 /// {"recovered"}

@@ -1,0 +1,48 @@
+// The pages of a list, from either kind of bucket.
+#pragma once
+
+#include "api/http/route.hpp"
+#include "kv/scan/lister.hpp"
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace ouro::api {
+
+struct PageRequest {
+  std::string cursor;  ///< Of the previous page; empty for the first.
+  std::size_t limit = 0;
+  Instant deadline{};
+  bool lines = false;  ///< One item per line, instead of one JSON document.
+};
+
+struct EncodedPage {
+  std::string text;
+  std::size_t items = 0;
+  bool more = false;
+  std::string cursor;  ///< If `more`.
+};
+
+/// Reads one range of one bucket. For use on the request's loop, one call at a time. It does not
+/// refer to the request, and the loop's services outlive it.
+class PageSource {
+ public:
+  virtual ~PageSource() = default;
+  virtual Task<Checked<EncodedPage>> read(PageRequest request) = 0;
+};
+
+/// Why the request is not a list of a strong bucket: the bucket is of another kind, or a parameter
+/// does not apply.
+std::optional<Problem> problem_with_shard_list(const Call& call);
+
+// The cursor, limit and deadline of `list` are replaced by those of each PageRequest.
+
+/// For a `siblings` or `lww` bucket.
+std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list);
+/// For a strong bucket. With `snapshot`, all pages show one cut.
+std::unique_ptr<PageSource> shard_pages(const Services& services, const kv::List& list,
+                                        bool snapshot);
+
+}  // namespace ouro::api

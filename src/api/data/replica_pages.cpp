@@ -1,0 +1,47 @@
+// The pages of a `siblings` or `lww` bucket.
+#include "api/data/page_source.hpp"
+#include "api/data/scan_json.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// What is missing was said by the lister; here, what the client may do.
+Problem problem_with_list(const kv::Failure& failure) {
+  Problem problem = problem_of(failure);
+  if (failure.code == kv::FailureCode::quorum_not_met)
+    problem.detail += ". Use partial=1 to list the available keys, or retry when the nodes are up";
+  return problem;
+}
+
+class ReplicaPages final : public PageSource {
+ public:
+  ReplicaPages(kv::Lister& lister, kv::List list) : lister_(lister), list_(std::move(list)) {}
+
+  Task<Checked<EncodedPage>> read(PageRequest request) override {
+    kv::List list = list_;
+    list.cursor = std::move(request.cursor);
+    list.limit = request.limit;
+    list.deadline = request.deadline;
+    kv::Outcome<kv::Listing> listing = co_await lister_.list(std::move(list));
+    if (!listing) co_return problem_with_list(listing.error());
+    std::string text = (request.lines ? listing_lines : listing_json)(*listing, list_.values);
+    if (request.lines && listing->partial) text += partial_line();
+    co_return EncodedPage{std::move(text), listing->items.size(), listing->more,
+                          std::move(listing->cursor)};
+  }
+
+ private:
+  kv::Lister& lister_;
+  const kv::List list_;
+};
+
+}  // namespace
+
+std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list) {
+  return std::make_unique<ReplicaPages>(services.lister, std::move(list));
+}
+
+}  // namespace ouro::api

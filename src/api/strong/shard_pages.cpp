@@ -1,0 +1,53 @@
+// The pages of a strong bucket.
+#include "api/data/page_source.hpp"
+#include "api/strong/response_json.hpp"
+#include "api/strong/strong_call.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+class ShardPages final : public PageSource {
+ public:
+  ShardPages(const Services& services, const kv::List& list, bool snapshot)
+      : service_(*services.strong), clock_(services.clock), bucket_(list.bucket), list_{list.prefix,
+                                                                                        list.start,
+                                                                                        list.end,
+                                                                                        list.limit,
+                                                                                        list.values,
+                                                                                        snapshot} {}
+
+  Task<Checked<EncodedPage>> read(PageRequest request) override {
+    list_.cursor = std::move(request.cursor);
+    list_.limit = request.limit;
+    strong::Target target{bucket_, request.deadline};
+    strong::Outcome<strong::Listing> page = co_await service_.list(std::move(target), list_);
+    if (!page) co_return problem_of(page.error());
+    const auto encode = request.lines ? strong_listing_lines : strong_listing_json;
+    std::string text = encode(*page, list_, clock_.wall());
+    co_return EncodedPage{std::move(text), page->items.size(), page->more, std::move(page->cursor)};
+  }
+
+ private:
+  strong::Service& service_;
+  const Clock& clock_;
+  const std::string bucket_;
+  strong::List list_;
+};
+
+}  // namespace
+
+std::optional<Problem> problem_with_shard_list(const Call& call) {
+  const Checked<strong::Target> target = strong_target(call);
+  if (!target) return target.error();
+  return std::nullopt;
+}
+
+std::unique_ptr<PageSource> shard_pages(const Services& services, const kv::List& list,
+                                        bool snapshot) {
+  return std::make_unique<ShardPages>(services, list, snapshot);
+}
+
+}  // namespace ouro::api

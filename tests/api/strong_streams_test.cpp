@@ -1,0 +1,169 @@
+// Lists and watches of a strong bucket, over a service of literals.
+#include "strong/service.hpp"
+#include "tests/api/bench.hpp"
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::api::strong_streams_test {
+namespace {
+
+using strong::FailureCode;
+using strong::Outcome;
+using strong::Target;
+using Batches = std::deque<Outcome<std::vector<strong::Change>>>;
+
+class LiteralStrongFeed final : public strong::Feed {
+ public:
+  explicit LiteralStrongFeed(Batches& batches) : batches_(batches) {}
+  Task<Batches::value_type> next(Instant) override {
+    if (batches_.empty()) co_return std::vector<strong::Change>();
+    Batches::value_type batch = std::move(batches_.front());
+    batches_.pop_front();
+    co_return batch;
+  }
+  void wake() override {}
+  std::string cursor() const override { return "here"; }
+
+ private:
+  Batches& batches_;
+};
+
+template <class T>
+Task<Outcome<T>> unexpected() {
+  co_return strong::Failure();
+}
+
+class LiteralService final : public strong::Service {
+ public:
+  Task<Outcome<strong::Listing>> list(Target, strong::List list) override {
+    asked.push_back(std::move(list));
+    co_return pages.at(asked.size() - 1);
+  }
+  Task<Outcome<std::unique_ptr<strong::Feed>>> watch(Target, std::string, std::string) override {
+    co_return std::unique_ptr<strong::Feed>(std::make_unique<LiteralStrongFeed>(batches));
+  }
+
+  Task<Outcome<strong::TxnResult>> execute(Target, strong::Txn) override {
+    return unexpected<strong::TxnResult>();
+  }
+  Task<Outcome<strong::Lease>> grant_lease(Target, std::uint64_t, strong::Caller) override {
+    return unexpected<strong::Lease>();
+  }
+  Task<Outcome<strong::Lease>> renew_lease(Target, strong::Revision, strong::Caller) override {
+    return unexpected<strong::Lease>();
+  }
+  Task<Outcome<strong::Lease>> show_lease(Target, strong::Revision) override {
+    return unexpected<strong::Lease>();
+  }
+  Task<Outcome<void>> revoke_lease(Target, strong::Revision, strong::Caller) override {
+    return unexpected<void>();
+  }
+  Task<Outcome<strong::LockGrant>> acquire_lock(Target, strong::Acquire) override {
+    return unexpected<strong::LockGrant>();
+  }
+  Task<Outcome<void>> release_lock(Target, strong::Fence, strong::Caller) override {
+    return unexpected<void>();
+  }
+  Task<Outcome<strong::HeldLock>> show_lock(Target, std::string) override {
+    return unexpected<strong::HeldLock>();
+  }
+  Task<Outcome<strong::HeldLocks>> list_locks(Target, std::string, std::size_t) override {
+    return unexpected<strong::HeldLocks>();
+  }
+
+  std::vector<strong::List> asked;
+  std::vector<Outcome<strong::Listing>> pages;
+  Batches batches;
+};
+
+struct StrongBench {
+  StrongBench() {
+    cluster::ViewParts parts = three_nodes().parts();
+    parts.defaults.conflicts = cluster::Conflicts::strong;
+    bench.metadata.set(cluster::View(std::move(parts)));
+  }
+
+  Services services() {
+    Services all = bench.services();
+    all.strong = &service;
+    return all;
+  }
+  HttpResponse get(std::string_view target, std::string_view accept = "*/*") {
+    return bench.ask(handler, HttpMethod::get, target, {}, {{"Accept", accept}});
+  }
+  std::string next(const HttpResponse& response) {
+    const auto piece = sim::run(bench.scheduler, bench.life, response.stream->next(), 1min);
+    REQUIRE((piece && *piece));
+    return std::string((*piece)->view());
+  }
+
+  Bench bench;
+  LiteralService service;
+  Handler handler{services()};
+};
+
+const std::string cursor_here = "id: here\nevent: cursor\ndata: {\"cursor\":\"here\"}\n\n";
+
+}  // namespace
+
+TEST_CASE("a strong stream has ids where the feed has cursors, and cursors as heartbeats") {
+  StrongBench strong;
+  strong.service.batches = {std::vector<strong::Change>{{"a", true, 1}, {"b", false, 0, "next"}}};
+  const HttpResponse response = strong.get("/v1/watch/b");
+  CHECK(strong.next(response) == cursor_here);
+  CHECK(strong.next(response) ==
+        "event: put\ndata: {\"key\":\"a\",\"etag\":\"0000000000000001\"}\n\n"
+        "id: next\nevent: delete\ndata: {\"key\":\"b\"}\n\n");
+  CHECK(strong.next(response) == cursor_here);
+}
+
+TEST_CASE("a final failure ends a strong stream, and only a dropped bucket is no error to a poll") {
+  for (const FailureCode code : {FailureCode::not_strong, FailureCode::cursor_too_old}) {
+    StrongBench strong;
+    strong.service.batches.assign(2, strong::Failure{code, "why"});
+    const HttpResponse response = strong.get("/v1/watch/b");
+    strong.next(response);
+    CHECK(strong.next(response) == "event: end\ndata: {\"detail\":\"why\"}\n\n");
+    CHECK(strong.next(response).empty());
+    const HttpResponse poll = strong.get("/v1/watch/b?feed=longpoll");
+    if (code == FailureCode::cursor_too_old)
+      CHECK(poll.status == 410);
+    else
+      CHECK(poll.body.view() ==
+            "{\"events\":[],\"resync\":false,\"ended\":\"why\",\"cursor\":\"here\"}\n");
+  }
+}
+
+TEST_CASE("a strong watch that cannot learn of changes fails with quorum_not_met") {
+  StrongBench strong;
+  strong.service.batches.assign(2, strong::Failure{FailureCode::no_leader, "why"});
+  const HttpResponse response = strong.get("/v1/watch/b");
+  strong.next(response);
+  const std::string last = strong.next(response);
+  CHECK(last.starts_with(cursor_here + "event: error\ndata: {"));
+  CHECK(last.find(R"("code":"quorum_not_met","detail":"why","retryable":true)") != last.npos);
+  CHECK(strong.next(response).empty());
+  const HttpResponse poll = strong.get("/v1/watch/b?feed=longpoll");
+  CHECK(poll.status == 503);
+  CHECK(nlohmann::json::parse(poll.body.view())["code"] == "quorum_not_met");
+}
+
+TEST_CASE("a streamed list of a strong bucket waits out overload after its first page") {
+  StrongBench strong;
+  strong.service.pages = {strong::Listing{{{"a"}}, true, "after-a"},
+                          strong::Failure{FailureCode::overloaded, "busy"},
+                          strong::Listing{{{"b"}}, true, "after-b"}};
+  const HttpResponse response = strong.get("/v1/kv/b?limit=2", "application/x-ndjson");
+  CHECK(strong.next(response).starts_with(R"({"key":"a")"));
+  const std::string rest = strong.next(response);
+  CHECK(rest.starts_with(R"({"key":"b")"));
+  CHECK(rest.ends_with("\n{\"more\":true,\"cursor\":\"after-b\"}\n"));
+  CHECK(strong.next(response).empty());
+  CHECK(strong.service.asked.back().cursor == "after-a");
+  CHECK(strong.service.asked.back().limit == 1);
+}
+
+}  // namespace ouro::api::strong_streams_test

@@ -68,6 +68,7 @@ void HttpConnection::close() {
   stream_.close();
   parked_.reset();
   if (source_) std::exchange(source_, nullptr)->stop(HttpStop::client_gone);
+  end_waiting();
   shared_->open[index_] = shared_->open.back();
   shared_->open[index_]->index_ = index_;
   shared_->open.pop_back();
@@ -202,7 +203,7 @@ bool HttpConnection::admit() {
     respond(std::move(admission.refusal));
     return true;
   }
-  return begin_body(admission);
+  return begin_waiting() ? begin_body(admission) : refuse_waiting();
 }
 
 void HttpConnection::start_answer() {
@@ -304,6 +305,7 @@ void HttpConnection::respond(HttpResponse response) {
 }
 
 void HttpConnection::end_response() {
+  end_waiting();
   phase_ = Phase::head;
   head_started_ = false;
   deadline_ = now_ + shared_->options.idle_timeout;

@@ -43,6 +43,9 @@ struct HttpConnections {
     if (options.rejected) options.rejected(limit);
   }
 
+  /// The open connections that count toward HttpServerOptions::connections_max.
+  std::size_t working() const { return open.size() - waiting; }
+
   HttpServerOptions options;
   asio::any_io_executor executor;
   Clock& clock;
@@ -53,6 +56,7 @@ struct HttpConnections {
   ByteSemaphore body_budget;
   std::size_t running_handlers = 0;
   std::vector<HttpConnection*> open;
+  std::size_t waiting = 0;        ///< Of those, how many hold a unit of the waiting budget.
   std::unique_ptr<Timer> closed;  ///< Woken whenever a connection has closed.
 };
 
@@ -115,6 +119,9 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool body_is_too_slow(Instant now) const;
   bool is_queued() const { return phase_ == Phase::queued || phase_ == Phase::queued_midway; }
   bool refuse_over_limit();
+  bool begin_waiting();
+  void end_waiting();
+  bool refuse_waiting();
   void start_answer();
   bool step_answer();
   bool step_stream();
@@ -174,6 +181,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool body_reserved_ = false;  ///< body_permit_ was requested for this body.
   ByteSemaphore::Permit body_permit_;
   std::shared_ptr<HttpConnection> queued_self_;  ///< While queued, no operation keeps it alive.
+  std::optional<ByteSemaphore::Permit> waiting_permit_;  ///< Granted, while the request waits.
 
   HttpRequest request_;
   std::optional<HttpResponse> response_;

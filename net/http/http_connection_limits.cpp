@@ -9,6 +9,7 @@
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace ouro::net {
@@ -53,6 +54,31 @@ bool HttpConnection::refuse_over_limit() {
                      ? "there are too many connections: reuse connections, or use another node"
                      : "there are too many connections for the limit on open files: reuse "
                        "connections, or raise the node's limit"});
+}
+
+/// False if the request waits for events and the budget for such requests is used up.
+bool HttpConnection::begin_waiting() {
+  const HttpServerOptions& options = shared_->options;
+  if (!options.is_waiting || !options.is_waiting(request_.head)) return true;
+  ByteSemaphore::Permit permit = options.waiting_budget.acquire(1, [] {});
+  if (!permit.granted()) return false;
+  waiting_permit_.emplace(std::move(permit));
+  ++shared_->waiting;
+  return true;
+}
+
+void HttpConnection::end_waiting() {
+  if (!waiting_permit_) return;
+  waiting_permit_.reset();
+  --shared_->waiting;
+}
+
+bool HttpConnection::refuse_waiting() {
+  return refuse({.status = 503,
+                 .code = "overloaded",
+                 .detail = "this node has reached its limit of " +
+                           std::to_string(shared_->options.waiting_budget.capacity()) +
+                           " watches and long polls: use another node, or retry later"});
 }
 
 bool HttpConnection::begin_body(const HttpHandler::Admission& admission) {

@@ -158,7 +158,8 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
 
   void admit(tcp::socket socket) {
     const DescriptorRange range = range_of(socket);
-    if (connection_count() >= shared_->options.connections_max + refusals_max ||
+    if (shared_->working() + handshakes_.size() >=
+            shared_->options.connections_max + refusals_max ||
         range == DescriptorRange::reserved)
       return shared_->note_rejected(limit_for(range));
     if (shared_->options.tls == nullptr) return serve(Stream(std::move(socket)));
@@ -169,7 +170,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   void serve(Stream stream) {
     const DescriptorRange range = range_of(stream.socket());
     const bool has_room =
-        shared_->open.size() < shared_->options.connections_max && range == DescriptorRange::client;
+        shared_->working() < shared_->options.connections_max && range == DescriptorRange::client;
     TlsEndpoint* const tls = shared_->options.tls;
     const bool lacks_tls = tls != nullptr && stream.tls() == nullptr;
     const auto connection = std::make_shared<HttpConnection>(shared_, std::move(stream));

@@ -15,6 +15,8 @@ namespace {
 /// How long `ouro doctor` keeps reporting a rejected connection.
 constexpr std::chrono::seconds rejection_reported{60};
 
+constexpr std::size_t watches_max = 20'000;
+
 }  // namespace
 
 std::size_t loop_count(const Config& config, const net::CgroupLimits& limits) {
@@ -28,16 +30,23 @@ void fit_default_memory(Config& config, const net::CgroupLimits& limits) {
       node::engine_mib_within(*limits.memory_bytes, loop_count(config, limits), config.memory_mib);
 }
 
+std::size_t watch_limit(std::uint64_t open_files_max) {
+  const std::uint64_t clients = open_files_max - net::reserved_descriptors(open_files_max);
+  return std::clamp<std::uint64_t>(clients - clients / 6, 1, watches_max);
+}
+
 ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limits)
     : data_directory_(config.data_dir),
       loops_(loop_count(config, limits)),
       memory_(node::plan_memory(config.memory_mib << 20, loops_)),
-      bodies_(memory_.request_bodies) {
-  const std::uint64_t files = net::raise_open_files_limit();
+      bodies_(memory_.request_bodies),
+      watches_(watch_limit(net::raise_open_files_limit())) {
+  const std::uint64_t files = net::open_files_limit();
   spdlog::info(
       R"(msg="process limits" loops={} memory_mib={} memory_bound_mib={} open_files_max={} )"
-      "open_files_reserved={}",
-      loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files));
+      "open_files_reserved={} watches_max={}",
+      loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files),
+      watches_.capacity());
   if (limits.memory_bytes && memory_.process > *limits.memory_bytes)
     spdlog::warn(
         R"(msg="under load the node may exceed its cgroup memory limit" memory_bound_mib={} )"
@@ -48,6 +57,8 @@ ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limi
 void ProcessBudget::configure(net::HttpServerOptions& options) {
   options.body_budget = bodies_;
   options.is_monitoring = api::is_monitoring_request;
+  options.is_waiting = api::is_watch_request;
+  options.waiting_budget = watches_;
   options.rejected = [this](net::ConnectionLimit limit) { on_rejected(limit); };
 }
 

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace ouro::cli {
@@ -21,6 +22,10 @@ std::size_t loop_count(const Config& config, const net::CgroupLimits& limits);
 
 /// Lowers memory_mib to fit the cgroup's memory limit, unless it was set explicitly.
 void fit_default_memory(Config& config, const net::CgroupLimits& limits);
+
+/// How many watches and long polls a node serves at once, given its limit on open files. They leave
+/// a sixth of the clients' descriptors to requests that work.
+std::size_t watch_limit(std::uint64_t open_files_max);
 
 /// Applies the limits to the HTTP servers and reports how much of them is used. One per process; it
 /// outlives the servers and the node. Thread-safe.
@@ -47,6 +52,7 @@ class ProcessBudget {
   const std::size_t loops_;
   const node::MemoryPlan memory_;
   const ByteSemaphore bodies_;
+  const ByteSemaphore watches_;
   Rejections for_files_;
   Rejections for_connections_;
 };

@@ -60,6 +60,13 @@ class ProcessTest(unittest.TestCase):
         wait_until(lambda: text in server.log.read_text(), WAIT, f"the log has {text!r}")
 
 
+def open_watch(stack, node):
+    """Starts a watch of bucket b that lasts as long as `stack`, and returns the first bytes of its response."""
+    wire = stack.enter_context(socket.create_connection((node.host, node.port), WAIT))
+    wire.sendall(b"GET /v1/watch/b HTTP/1.1\r\nHost: localhost\r\n\r\n")
+    return wire.recv(64)
+
+
 class OpenFiles(ProcessTest):
     def test_the_soft_limit_is_raised(self):
         server = self.server()
@@ -87,6 +94,23 @@ class OpenFiles(ProcessTest):
         server.node.disconnect()
         wait_until(lambda: 0 < self.metric(server, "process_open_fds") < 100, WAIT, "the clients are gone")
         self.assertEqual(server.node.put("after", b"v").status, 201)
+
+    def test_watches_have_a_limit_that_leaves_descriptors_for_other_clients(self):
+        server = self.server(loops=2)
+        self.launch(server, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024)))
+        self.wait_for_log(server, "watches_max=640")
+        self.assertLess(server.node.ask("PUT", "/v1/buckets/b", '{"watch":true}').status, 300)
+        with contextlib.ExitStack() as crowd:
+            for _ in range(640):
+                self.assertIn(b" 200 ", open_watch(crowd, server.node))
+            refused = server.node.ask("GET", "/v1/watch/b?feed=longpoll&timeout=1")
+            self.assertEqual((refused.status, refused.json()["code"]), (503, "overloaded"))
+            self.assertIn("640 watches", refused.json()["detail"])
+            self.assertIn("retry-after", refused.headers)
+            server.node.disconnect()
+            self.assertEqual(server.node.put("key", b"v").status, 201)
+        wait_until(lambda: server.node.ask("GET", "/v1/watch/b?feed=longpoll&timeout=1").status == 200,
+                   WAIT, "closed watches make room")
 
 
 class Memory(ProcessTest):

@@ -106,6 +106,32 @@ TEST_CASE("a connection over the limit is told so") {
   CHECK(starts_with_status(first.read_until("/4"), 200));
 }
 
+TEST_CASE("requests that wait have their own limit, and leave the connections to others") {
+  HttpServerOptions options;
+  options.connections_max = 2;
+  options.is_waiting = [](const HttpHead& head) { return head.target.starts_with("/stream/"); };
+  options.waiting_budget = ByteSemaphore(3);
+  Fixture fixture(options);
+  std::vector<std::unique_ptr<Raw>> waiting;
+  for (int i = 0; i < 3; ++i) {
+    Raw& client = *waiting.emplace_back(std::make_unique<Raw>(fixture.port()));
+    client.send(get("/stream/gated/1"));
+    CHECK(starts_with_status(client.read_until("tick"), 200));
+  }
+  Raw working(fixture.port());
+  working.send(get("/1"));
+  CHECK(starts_with_status(working.read_until("/1"), 200));
+  working.send(get("/stream/gated/1"));
+  const std::string refusal = working.read_to_end();
+  CHECK(starts_with_status(refusal, 503));
+  CHECK(refusal.find("limit of 3 watches") != refusal.npos);
+
+  fixture.streams().open = true;
+  for (const auto& client : waiting) client->read_until("0\r\n\r\n");
+  CHECK(options.waiting_budget.used() == 0);
+  CHECK(fetch(fixture.request("/2"))->status == 503);  // they count as connections again
+}
+
 TEST_CASE("bodies of all connections together are bounded") {
   HttpServerOptions options;
   options.body_bytes_max = 1 << 20;

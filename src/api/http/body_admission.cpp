@@ -45,4 +45,6 @@ bool is_monitoring_request(const HttpHead& head) {
          std::ranges::find(paths, path) != paths.end();
 }
 
+bool is_watch_request(const HttpHead& head) { return head.target.starts_with("/v1/watch/"); }
+
 }  // namespace ouro::api

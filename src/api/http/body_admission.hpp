@@ -19,4 +19,8 @@ void admit_body(const HttpHead& head, std::uint64_t body_max, HttpHandler::Admis
 /// its connection limit.
 bool is_monitoring_request(const HttpHead& head);
 
+/// True for watches and long polls, which have a limit of their own instead of the one on
+/// connections.
+bool is_watch_request(const HttpHead& head);
+
 }  // namespace ouro::api

@@ -63,7 +63,7 @@ Result<Hello> decode_hello(std::string_view bytes) {
                      std::to_string(hello.version_max) + ", this node " +
                      std::to_string(wire_version_min) + " to " + std::to_string(wire_version_max) +
                      ": upgrade the older one"};
-  if (lane >= peer_lane_count)
+  if (lane > static_cast<std::uint8_t>(PeerLane::bulk))
     return Error{ErrorCode::unsupported,
                  "peer opened unknown traffic class " + std::to_string(lane)};
   hello.lane = static_cast<PeerLane>(lane);

@@ -17,6 +17,11 @@ std::string cluster_id_text(std::uint64_t id) {
   return text;
 }
 
+/// The consensus lane is a second foreground connection, which every release accepts.
+PeerLane announced(PeerLane lane) {
+  return lane == PeerLane::consensus ? PeerLane::foreground : lane;
+}
+
 }  // namespace
 
 Hello hello_of(const PeerIdentity& own, PeerLane lane) {
@@ -24,7 +29,7 @@ Hello hello_of(const PeerIdentity& own, PeerLane lane) {
   hello.cluster = own.cluster;
   hello.node = own.node;
   hello.boot = own.boot;
-  hello.lane = lane;
+  hello.lane = announced(lane);
   return hello;
 }
 
@@ -66,7 +71,7 @@ Status check_answer(const PeerIdentity& own, const Hello& answer, NodeId expecte
     return Error{ErrorCode::denied, "node " + number(answer.node) + " responded where node " +
                                         number(expected) +
                                         " was expected: correct the address of one of them"};
-  if (answer.lane != lane)
+  if (answer.lane != announced(lane))
     return Error{ErrorCode::corruption, "the peer responded for a different traffic class"};
   return {};
 }

@@ -31,8 +31,9 @@ constexpr std::size_t meta_size_max = std::size_t{1} << 20;
 constexpr std::size_t attachment_size_max = std::size_t{64} << 20;
 
 /// Messages of one kind of traffic have connections of their own, so that bulk work cannot delay a
-/// heartbeat.
-enum class PeerLane : std::uint8_t { control, foreground, bulk };
-constexpr std::size_t peer_lane_count = 3;
+/// heartbeat. `consensus` carries the Raft packets of data loops, for which client requests on the
+/// foreground lane wait. Only the caller tells the two apart: its Hello names the foreground lane.
+enum class PeerLane : std::uint8_t { control, foreground, bulk, consensus };
+constexpr std::size_t peer_lane_count = 4;
 
 }  // namespace ouro

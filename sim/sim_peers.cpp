@@ -19,6 +19,7 @@ std::string name_of(NodeId node) { return "node " + std::to_string(to_integer(no
 struct SimPeers::Call {
   std::unique_ptr<Timer> timer;
   std::string frame;  // empty once sent
+  bool parks = false;
   std::optional<Result<Message>> result;
 
   void end(Result<Message> outcome) {
@@ -30,20 +31,25 @@ struct SimPeers::Call {
 class SimPeers::Registration {
  public:
   Registration(SimPeers& peers, LinkKey key, std::uint64_t stream, Call& call)
-      : peers_(peers), key_(key), stream_(stream) {
-    peers_.links_[key_].calls.emplace(stream_, &call);
+      : peers_(peers), key_(key), stream_(stream), parks_(call.parks) {
+    Link& link = peers_.links_[key_];
+    link.calls.emplace(stream_, &call);
+    if (parks_) ++link.parked;
   }
   Registration(const Registration&) = delete;
   Registration& operator=(const Registration&) = delete;
   ~Registration() {
-    if (const auto link = peers_.links_.find(key_); link != peers_.links_.end())
-      link->second.calls.erase(stream_);
+    const auto link = peers_.links_.find(key_);
+    if (link == peers_.links_.end()) return;
+    link->second.calls.erase(stream_);
+    if (parks_) --link->second.parked;
   }
 
  private:
   SimPeers& peers_;
   LinkKey key_;
   std::uint64_t stream_;
+  bool parks_;
 };
 
 SimPeers::SimPeers(Scheduler& scheduler, Network& network, SimClock& clock, NodeId machine,
@@ -124,7 +130,8 @@ Result<SimPeers::Link*> SimPeers::link_for(NodeId peer, PeerLane lane, const Mes
     return Error{ErrorCode::timeout,
                  "the deadline had passed before " + name_of(peer) + " was asked"};
   Link& link = links_[LinkKey(peer, lane)];
-  if (link.calls.size() >= end_.network.options().calls_max)
+  if (request.parks ? link.parked >= parked_requests_max
+                    : link.calls.size() - link.parked >= end_.network.options().calls_max)
     return Error{ErrorCode::busy, "too many calls are under way to " + name_of(peer)};
   if (link.state == LinkState::waiting)
     return Error{ErrorCode::unreachable, name_of(peer) + ": " + link.last_failure};
@@ -148,6 +155,7 @@ Task<Result<Message>> SimPeers::call(NodeId peer, PeerLane lane, Message request
   Call call;
   call.timer = end_.clock.make_timer();
   call.frame = encode_frame(header, request);
+  call.parks = request.parks;
   const LinkKey key(peer, lane);
   const Registration registration(*this, key, header.stream, call);
   if ((*link)->state == LinkState::up)

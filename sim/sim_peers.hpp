@@ -63,6 +63,7 @@ class SimPeers final : public Peers, private Endpoint {
     unsigned failures = 0;
     std::string last_failure;
     std::map<std::uint64_t, Call*> calls;  // by stream; each lives in its coroutine
+    std::size_t parked = 0;                // of the calls
   };
   using Entry = std::pair<const LinkKey, Link>;
 

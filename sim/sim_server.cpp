@@ -26,11 +26,25 @@ void SimServer::set_members(std::set<NodeId> members) {
 bool SimServer::received(ConnectionId connection, const std::string& bytes) {
   const auto found = sessions_.find(connection);
   if (found == sessions_.end()) return false;
-  if (found->second.greeted)
-    request_arrived(connection, found->second, bytes);
-  else
+  if (found->second.greeted) {
+    found->second.unread.push_back(bytes);
+    read(connection);
+  } else {
     greet(connection, found->second, bytes);
+  }
   return true;
+}
+
+// Any request may close the connection.
+void SimServer::read(ConnectionId connection) {
+  for (auto at = sessions_.find(connection); at != sessions_.end();
+       at = sessions_.find(connection)) {
+    Session& session = at->second;
+    if (session.unread.empty() || !session.budget.has_room(0)) return;
+    const std::string bytes = std::move(session.unread.front());
+    session.unread.pop_front();
+    request_arrived(connection, session, bytes);
+  }
 }
 
 void SimServer::greet(ConnectionId connection, Session& session, const std::string& bytes) {
@@ -81,8 +95,19 @@ void SimServer::request_arrived(ConnectionId connection, Session& session,
   const bool too_much = session.asked || !stranger_may_ask(frame->message);
   if (session.stranger && too_much) return close(connection);
   session.asked = true;
-  const Instant deadline = end_.clock.now() + std::chrono::milliseconds(header.deadline_ms);
-  answer(connection, session.peer, header.stream, std::move(frame->message), deadline);
+  const auto name = [this] { return "node " + std::to_string(to_integer(end_.identity.node)); };
+  if (!handler_)
+    return refuse(connection, header.stream,
+                  Error{ErrorCode::unreachable, name() + " does not serve yet"});
+  const ServedBudget::Request counted{bytes.size(), handler_->parks(frame->message)};
+  if (!session.budget.admit(counted))
+    return refuse(connection, header.stream,
+                  Error{ErrorCode::busy, "too many requests are waiting on " + name()});
+  const Request request{connection, session.peer, header.stream,
+                        end_.clock.now() + std::chrono::milliseconds(header.deadline_ms)};
+  asio::co_spawn(end_.scheduler.executor(end_.life),
+                 work(request, std::move(frame->message), counted),
+                 [](std::exception_ptr escaped) { check(escaped == nullptr); });
 }
 
 void SimServer::reply(ConnectionId connection, std::string frame) {
@@ -100,44 +125,27 @@ void SimServer::refuse(ConnectionId connection, std::uint64_t stream, const Erro
   reply(connection, encode_frame(header, message));
 }
 
-void SimServer::answer(ConnectionId connection, NodeId from, std::uint64_t stream, Message request,
-                       Instant deadline) {
-  const std::string name = "node " + std::to_string(to_integer(end_.identity.node));
-  if (!handler_)
-    return refuse(connection, stream, Error{ErrorCode::unreachable, name + " does not serve yet"});
-  if (answering_ >= end_.network.options().calls_max * peer_lane_count)
-    return refuse(connection, stream, Error{ErrorCode::busy, name + " is busy"});
-  asio::co_spawn(end_.scheduler.executor(end_.life),
-                 work(connection, from, stream, std::move(request), deadline),
-                 [](std::exception_ptr escaped) { check(escaped == nullptr); });
+Task<void> SimServer::work(Request request, Message message, ServedBudget::Request counted) {
+  Task<Message> answering = handler_->answer(request.from, std::move(message), request.deadline);
+  const Message answer = co_await std::move(answering);
+  send_answer(request, answer);
+  const auto found = sessions_.find(request.connection);
+  if (found == sessions_.end()) co_return;
+  found->second.budget.release(counted);
+  read(request.connection);
 }
 
-Task<void> SimServer::work(ConnectionId connection, NodeId from, std::uint64_t stream,
-                           Message request, Instant deadline) {
-  struct Counted {
-    explicit Counted(std::size_t& n) : count(n) { ++count; }
-    Counted(const Counted&) = delete;
-    Counted& operator=(const Counted&) = delete;
-    ~Counted() { --count; }
-    std::size_t& count;
-  };
-  const Counted counted(answering_);
-  Task<Message> answering = handler_->answer(from, std::move(request), deadline);
-  const Message message = co_await std::move(answering);
-  if (message.kind == not_served_kind) {
-    const Error error{ErrorCode::unreachable, "the node does not serve this yet"};
-    refuse(connection, stream, error);
-    co_return;
-  }
-  if (!fits(message)) {
-    const Error error{ErrorCode::invalid_argument, "the answer is too large to be sent"};
-    refuse(connection, stream, error);
-    co_return;
-  }
+void SimServer::send_answer(const Request& request, const Message& answer) {
+  if (answer.kind == not_served_kind)
+    return refuse(request.connection, request.stream,
+                  Error{ErrorCode::unreachable, "the node does not serve this yet"});
+  if (!fits(answer))
+    return refuse(request.connection, request.stream,
+                  Error{ErrorCode::invalid_argument, "the answer is too large to be sent"});
   FrameHeader header;
   header.type = FrameType::reply;
-  header.stream = stream;
-  reply(connection, encode_frame(header, message));
+  header.stream = request.stream;
+  reply(request.connection, encode_frame(header, answer));
 }
 
 }  // namespace ouro::sim

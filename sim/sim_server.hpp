@@ -3,12 +3,14 @@
 
 #include "base/function.hpp"
 #include "runtime/hello.hpp"
+#include "runtime/peer_budget.hpp"
 #include "runtime/peers.hpp"
 #include "sim/clock.hpp"
 #include "sim/network.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -26,7 +28,7 @@ struct SimEnd {
   PeerIdentity identity = {};
 };
 
-/// For use in the life's handlers only.
+/// For use in the life's handlers only. As in production, each connection has a ServedBudget.
 class SimServer {
  public:
   /// `arrived` is told of every peer that was let in.
@@ -47,16 +49,23 @@ class SimServer {
     bool greeted = false;
     bool stranger = false;
     bool asked = false;
+    ServedBudget budget;
+    std::deque<std::string> unread;  // frames; the caller bounds them
+  };
+  struct Request {
+    ConnectionId connection = 0;
+    NodeId from{};
+    std::uint64_t stream = 0;
+    Instant deadline{};
   };
 
   void greet(ConnectionId connection, Session& session, const std::string& bytes);
   void limit_stay(ConnectionId connection);
   std::size_t strangers() const;
+  void read(ConnectionId connection);
   void request_arrived(ConnectionId connection, Session& session, const std::string& bytes);
-  void answer(ConnectionId connection, NodeId from, std::uint64_t stream, Message request,
-              Instant deadline);
-  Task<void> work(ConnectionId connection, NodeId from, std::uint64_t stream, Message request,
-                  Instant deadline);
+  Task<void> work(Request request, Message message, ServedBudget::Request counted);
+  void send_answer(const Request& request, const Message& answer);
   void refuse(ConnectionId connection, std::uint64_t stream, const Error& error);
   void reply(ConnectionId connection, std::string frame);
   void close(ConnectionId connection);
@@ -65,7 +74,6 @@ class SimServer {
   std::function<void(NodeId)> arrived_;
   PeerHandler* handler_ = nullptr;
   Admission admission_;
-  std::size_t answering_ = 0;
   std::map<ConnectionId, Session> sessions_;
 };
 

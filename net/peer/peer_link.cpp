@@ -9,7 +9,7 @@ PeerLink::PeerLink(PeerContext& context, PeerAddress address, PeerLane lane)
     : context_(context),
       address_(std::move(address)),
       lane_(lane),
-      calls_(context.options.calls_max),
+      calls_(context.options.calls_max, context.options.parked_calls_max),
       backoff_(context.options.backoff_min) {}
 
 PeerLink::~PeerLink() {
@@ -41,7 +41,8 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   }
   const std::size_t queued = connection_ ? connection_->queued() : 0;
   const std::size_t size = frame_header_size + request.meta.size() + attachment_size;
-  if (calls_.full() || (queued > 0 && queued + size > context_.options.queued_bytes_max)) {
+  if (calls_.full(request.parks) ||
+      (queued > 0 && queued + size > context_.options.queued_bytes_max)) {
     context_.counters.calls_refused.add();
     done(Error{ErrorCode::busy, "too many requests are in flight to " + name()});
     return;
@@ -55,7 +56,7 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   context_.counters.calls.add();
   FrameHeader header;
   header.type = FrameType::request;
-  header.stream = calls_.add(deadline, connection_->queue_end(), std::move(done));
+  header.stream = calls_.add(deadline, connection_->queue_end(), std::move(done), request.parks);
   connection_->send(header, request, deadline);
   context_.wake_at(deadline);
 }

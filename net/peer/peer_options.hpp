@@ -5,6 +5,7 @@
 #include "base/node_id.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/peer_budget.hpp"
 #include "runtime/peers.hpp"
 
 #include <cstddef>
@@ -18,10 +19,10 @@ class TlsEndpoint;
 
 struct PeerOptions {
   PeerLane kept = PeerLane::foreground;                  ///< Dialled at once and always again.
-  std::size_t calls_max = 4096;                          ///< Under way per peer and lane.
+  std::size_t calls_max = 4096;                          ///< Working calls per peer and lane.
+  std::size_t parked_calls_max = parked_requests_max;    ///< In addition; 65,536 together at most.
   std::size_t queued_bytes_max = std::size_t{64} << 20;  ///< Not yet written, per peer and lane.
-  std::size_t served_max = 1024;                         ///< Requests under way per connection.
-  std::size_t served_bytes_max = std::size_t{64} << 20;  ///< Their bytes and unwritten replies.
+  ServedLimits served;                                   ///< Per accepted connection.
   std::size_t accepted_max = 8192;                       ///< Connections that peers opened.
   Duration stranger_time = stranger_time_max;            ///< Longest stay of one.
   Duration heartbeat = std::chrono::milliseconds(500);   ///< Longest time of sending nothing,

@@ -42,7 +42,8 @@ class PeerServer::Session final : public PeerConnection::Events,
   Session(PeerServer& server, std::uint64_t number)
       : server_(&server),
         number_(number),
-        connection_(std::make_shared<PeerConnection>(server.context_, *this)) {}
+        connection_(std::make_shared<PeerConnection>(server.context_, *this)),
+        budget_(server.context_.options.served) {}
 
   PeerConnection& connection() { return *connection_; }
   NodeId peer() const { return peer_; }
@@ -60,13 +61,9 @@ class PeerServer::Session final : public PeerConnection::Events,
   }
   Instant due() const { return std::min(expires_, connection_->due()); }
 
-  void begun(std::size_t size) {
-    ++requests_;
-    bytes_ += size;
-  }
-  void finished(std::size_t size) {
-    --requests_;
-    bytes_ -= size;
+  bool try_begin(ServedBudget::Request request) { return budget_.admit(request); }
+  void finished(ServedBudget::Request request) {
+    budget_.release(request);
     connection_->resume();
   }
 
@@ -136,11 +133,7 @@ class PeerServer::Session final : public PeerConnection::Events,
         return refuse(frame.header.stream, allowed.error());
     server_->begin(shared_from_this(), std::move(frame));
   }
-  bool wants_frames() override {
-    const PeerOptions& options = server_->context_.options;
-    return requests_ < options.served_max &&
-           bytes_ + connection_->queued() < options.served_bytes_max;
-  }
+  bool wants_frames() override { return budget_.has_room(connection_->queued()); }
   void on_closed(const Error& reason) override { server_->ended(number_, reason); }
 
   PeerServer* server_;
@@ -150,8 +143,7 @@ class PeerServer::Session final : public PeerConnection::Events,
   PeerLane lane_ = PeerLane::control;
   Instant expires_ = Instant::max();  // of a stranger's
   bool asked_ = false;
-  std::size_t requests_ = 0;
-  std::size_t bytes_ = 0;
+  ServedBudget budget_;
 };
 
 PeerServer::PeerServer(PeerContext& context)
@@ -317,12 +309,17 @@ void PeerServer::begin(std::shared_ptr<Session> session, Frame frame) {
         Error{ErrorCode::timeout, "the deadline passed before the request was started"});
     return;
   }
-  session->begun(frame.size());
-  nursery_.spawn(answer(std::move(session), std::move(frame), deadline));
+  const ServedBudget::Request counted{frame.size(), handler_->parks(frame.message)};
+  if (!session->try_begin(counted)) {
+    session->refuse(frame.header.stream,
+                    Error{ErrorCode::busy, "too many requests are waiting on a peer"});
+    return;
+  }
+  nursery_.spawn(answer(std::move(session), std::move(frame), deadline, counted));
 }
 
-Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Instant deadline) {
-  const std::size_t size = frame.size();
+Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Instant deadline,
+                              ServedBudget::Request counted) {
   const std::string& key = session->connection().peer_key();
   Task<Message> answering =
       ask_handler(*handler_, session->peer(), key, std::move(frame.message), deadline);
@@ -334,7 +331,7 @@ Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Ins
     context_.counters.requests_served.add();
     session->reply(frame.header.stream, reply);
   }
-  session->finished(size);
+  session->finished(counted);
 }
 
 void PeerServer::tick(Instant now) {

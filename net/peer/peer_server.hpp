@@ -27,8 +27,7 @@ struct PeerListen {
   PortUse use = PortUse::alone;
 };
 
-/// For use on the context's executor. A connection with served_max requests or served_bytes_max
-/// bytes under way is not read until some of them are answered, so the asking side feels it.
+/// For use on the context's executor. Each connection has a ServedBudget.
 class PeerServer final : public std::enable_shared_from_this<PeerServer> {
  public:
   explicit PeerServer(PeerContext& context);
@@ -81,7 +80,8 @@ class PeerServer final : public std::enable_shared_from_this<PeerServer> {
   bool is_awaited() const;
   void ended(std::uint64_t session, const Error& reason);
   void begin(std::shared_ptr<Session> session, Frame frame);
-  Task<void> answer(std::shared_ptr<Session> session, Frame frame, Instant deadline);
+  Task<void> answer(std::shared_ptr<Session> session, Frame frame, Instant deadline,
+                    ServedBudget::Request counted);
 
   PeerContext& context_;
   PeerHandler* handler_ = nullptr;

@@ -90,7 +90,10 @@ PeerLink& PeerTransport::Impl::link(Peer& peer, PeerLane lane) {
 // A peer that comes back dials us, which is sooner than our next attempt would find it.
 void PeerTransport::Impl::connect(NodeId node) {
   const auto found = peers.find(node);
-  if (running && found != peers.end()) link(found->second, context.options.kept).connect();
+  if (!running || found == peers.end()) return;
+  link(found->second, context.options.kept).connect();
+  if (const auto& used = found->second.links[static_cast<std::size_t>(PeerLane::consensus)])
+    used->connect();
 }
 
 void PeerTransport::Impl::introduce(std::string host, std::uint16_t port, Message request,

@@ -13,8 +13,8 @@ constexpr std::uint64_t place_mask = (std::uint64_t{1} << place_bits) - 1;
 
 }  // namespace
 
-std::uint64_t PendingCalls::add(Instant deadline, std::uint64_t position, Done done) {
-  check(!full());
+std::uint64_t PendingCalls::add(Instant deadline, std::uint64_t position, Done done, bool parks) {
+  check(!full(parks));
   if (free_.empty()) {
     check(calls_.size() <= place_mask);
     free_.push_back(calls_.size());
@@ -27,7 +27,9 @@ std::uint64_t PendingCalls::add(Instant deadline, std::uint64_t position, Done d
   call.deadline = deadline;
   call.position = position;
   call.done = std::move(done);
+  call.parks = parks;
   ++size_;
+  if (parks) ++parked_;
   earliest_ = std::min(earliest_, deadline);
   return call.stream;
 }
@@ -65,6 +67,7 @@ std::vector<PendingCalls::Lost> PendingCalls::take_all(std::uint64_t written_end
 
 PendingCalls::Done PendingCalls::release(std::size_t place) {
   --size_;
+  if (calls_[place].parks) --parked_;
   free_.push_back(place);
   return std::exchange(calls_[place].done, Done());
 }

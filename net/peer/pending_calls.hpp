@@ -14,21 +14,24 @@
 
 namespace ouro::net {
 
-/// A table of at most `limit` calls. A stream number names a place in the table and how often the
-/// place was used, so that a late answer finds nothing instead of another call. Pure; for one
-/// thread.
+/// A table of at most `limit` working calls and `parked_limit` parked ones. A stream number names a
+/// place in the table and how often the place was used, so that a late answer finds nothing instead
+/// of another call. Pure; for one thread.
 class PendingCalls {
  public:
   using Done = UniqueFunction<void(Result<Message>)>;
 
-  explicit PendingCalls(std::size_t limit) : limit_(limit) {}
+  explicit PendingCalls(std::size_t limit, std::size_t parked_limit = 0)
+      : limit_(limit), parked_limit_(parked_limit) {}
 
   std::size_t size() const noexcept { return size_; }
-  bool full() const noexcept { return size_ == limit_; }
+  bool full(bool parks = false) const noexcept {
+    return parks ? parked_ == parked_limit_ : size_ - parked_ == limit_;
+  }
 
   /// Adds a call whose request begins at `position` of the connection's stream and returns its
-  /// stream number. Only when not full().
-  std::uint64_t add(Instant deadline, std::uint64_t position, Done done);
+  /// stream number. Only when not full(parks).
+  std::uint64_t add(Instant deadline, std::uint64_t position, Done done, bool parks = false);
 
   /// The call that `stream` names, which ends with it; empty if there is none any more.
   Done take(std::uint64_t stream);
@@ -51,13 +54,16 @@ class PendingCalls {
     std::uint64_t stream = 0;
     Instant deadline;
     std::uint64_t position = 0;
+    bool parks = false;
     Done done;  // empty: the place is free
   };
 
   Done release(std::size_t place);
 
   const std::size_t limit_;
+  const std::size_t parked_limit_;
   std::size_t size_ = 0;
+  std::size_t parked_ = 0;  // of size_
   std::uint64_t uses_ = 0;
   std::deque<Call> calls_;
   std::vector<std::size_t> free_;

@@ -73,6 +73,10 @@ Task<Message> Dispatcher::answer(NodeId from, Message request, Instant deadline)
   return handler(from, std::move(request), deadline);
 }
 
+bool Dispatcher::parks(const Message& request) const {
+  return strong::is_parked_shard_message(request.kind);
+}
+
 // An arc that is being rebuilt is only given to nodes in the same state.
 Task<Message> Dispatcher::answer_transfer(NodeId from, Message request, Instant deadline) {
   if (kv::RefillDoor::takes(request, parts_.with.reader.rebuilding()))

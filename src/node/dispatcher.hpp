@@ -32,6 +32,7 @@ class Dispatcher final : public PeerHandler {
   explicit Dispatcher(Parts parts);
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  bool parks(const Message& request) const override;
 
  private:
   using Handler = std::function<Task<Message>(NodeId, Message, Instant)>;

@@ -325,7 +325,7 @@ TEST_CASE("a connection with enough requests under way is not read") {
   TestLoop loop;
   Holding holding;
   PeerOptions options;
-  options.served_max = 3;
+  options.served.working_max = 3;
   TestNode one(loop, NodeId(1));
   TestNode two(loop, NodeId(2), options);
   two.transport.serve(holding);

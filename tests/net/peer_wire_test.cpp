@@ -411,7 +411,7 @@ TEST_CASE("the time that a request waits to be begun is the asker's") {
   TestLoop loop;
   Holding holding;
   PeerOptions options;
-  options.served_max = 1;
+  options.served.working_max = 1;
   TestNode node(loop, NodeId(1), options);
   node.transport.serve(holding);
   std::optional<Frame> answer;

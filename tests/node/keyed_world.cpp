@@ -47,6 +47,7 @@ class KeyedPeers final : public Peers, private PeerHandler {
     return from == NodeId{0} ? screen_stranger(std::move(request), deadline)
                              : handler_->answer(from, std::move(request), deadline);
   }
+  bool parks(const Message& request) const override { return handler_->parks(request); }
   void turned_away(const PeerIdentity& caller) override { handler_->turned_away(caller); }
 
   Task<Message> screen_stranger(Message request, Instant deadline) {

@@ -1,2 +1,2 @@
-suites += {'sim': [files('cluster_test.cpp', 'file_system_contract_test.cpp', 'file_system_test.cpp', 'kill_test.cpp', 'lane_test.cpp', 'network_test.cpp',
+suites += {'sim': [files('budget_test.cpp', 'cluster_test.cpp', 'file_system_contract_test.cpp', 'file_system_test.cpp', 'kill_test.cpp', 'lane_test.cpp', 'network_test.cpp',
   'peers_test.cpp', 'scheduler_test.cpp'), [sim]]}

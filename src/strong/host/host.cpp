@@ -231,7 +231,7 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
 }
 
 Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
-  auto call = loop().peers().call(to, PeerLane::foreground, std::move(message),
+  auto call = loop().peers().call(to, PeerLane::consensus, std::move(message),
                                   context_.now() + packet_time);
   const Result<Message> reply = co_await std::move(call);
   if (reply) co_return;

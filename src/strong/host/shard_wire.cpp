@@ -16,6 +16,7 @@ constexpr std::uint8_t shard_wire_version = 1;
 Message begin_message(ShardMessage kind, const SharedBytes& attachment = {}) {
   Message message;
   message.kind = static_cast<std::uint16_t>(kind);
+  message.parks = is_parked_shard_message(message.kind);
   put_fixed(message.meta, shard_wire_version);
   if (!attachment.empty()) message.attachment.push_back(attachment);
   return message;

@@ -21,6 +21,12 @@ enum class ShardMessage : std::uint16_t {
   reply = 225,
 };
 constexpr bool is_shard_message(std::uint16_t kind) { return kind >= 220 && kind <= 229; }
+/// Whether a request is parked. Every call to a machine waits for something that other messages
+/// bring about: a commit, a ReadIndex, the end of a hold, a change or a lock. The shard bounds
+/// them.
+constexpr bool is_parked_shard_message(std::uint16_t kind) {
+  return kind == static_cast<std::uint16_t>(ShardMessage::call);
+}
 
 struct ShardPacket {
   ShardId id{};

@@ -41,21 +41,24 @@ strong_units = {
     'model/cursors.cpp',
     'model/encoding.cpp',
     'model/evaluate.cpp',
+    'model/event_fanout.cpp',
     'model/holds.cpp',
     'model/leases.cpp',
     'model/locks.cpp',
     'model/plan.cpp',
     'model/rows.cpp',
+    'service/feed_fetch.cpp',
     'service/listing.cpp',
     'service/routing_service.cpp',
     'service/shard_client.cpp',
     'service/shard_feed.cpp',
+    'service/subscription.cpp',
   ),
 }
 
 strong_libraries = []
 foreach name, sources : strong_units
-  strong_libraries += static_library(name, sources, dependencies: [cluster, fmt],
+  strong_libraries += static_library(name, sources, dependencies: [cluster, kv, fmt],
     override_options: no_unity.get(name, []))
 endforeach
-strong = declare_dependency(link_with: strong_libraries, dependencies: cluster)
+strong = declare_dependency(link_with: strong_libraries, dependencies: [cluster, kv])

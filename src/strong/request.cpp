@@ -42,8 +42,9 @@ std::string_view name(FailureCode code) {
                                        "key_busy",
                                        "timeout",
                                        "no_space",
-                                       "storage"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::storage));
+                                       "storage",
+                                       "quorum_not_met"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::quorum_not_met));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

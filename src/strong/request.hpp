@@ -29,6 +29,8 @@ constexpr std::size_t lease_keys_max = 1000;
 constexpr std::size_t lease_locks_max = 1000;
 constexpr std::size_t lock_waiters_max = 1000;
 constexpr std::uint64_t lock_wait_seconds_max = 60;
+/// Requests that wait for any lock, on one data loop. A bucket's leader parks as many.
+constexpr std::size_t lock_waits_max = 10'000;
 
 /// An ETag, a lease id or a fencing token: a 20-bit era, then a 44-bit counter of one shard.
 /// No revision is 0.
@@ -62,6 +64,7 @@ enum class FailureCode : std::uint8_t {
   timeout,               ///< 504
   no_space,              ///< 507
   storage,               ///< A row could not be read: an I/O error or corruption.
+  quorum_not_met,        ///< 503: a watch cannot learn of changes. No leader sends it.
 };
 
 /// The name of the enumerator.

@@ -29,8 +29,11 @@ class Router {
   /// bucket is being dropped, or this node shuts down), busy (a queue is full), not_found (the
   /// bucket was dropped), invalid_argument (too large). After connection_lost and timeout the
   /// outcome is unknown. The machine's own errors are passed through.
-  virtual Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request,
-                                         Instant deadline) = 0;
+  ///
+  /// While no leader is found, at least `search_pause` passes between two rounds of attempts, as
+  /// far as the deadline allows.
+  virtual Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request, Instant deadline,
+                                         Duration search_pause) = 0;
 };
 
 }  // namespace ouro::strong

@@ -31,8 +31,12 @@ class Feed {
  public:
   virtual ~Feed() = default;
 
-  /// The next changes as soon as there are any; none at the deadline. Shards without a leader are
-  /// retried. Failures are final: cursor_too_old, and not_strong if the bucket was dropped.
+  /// The next changes as soon as there are any; none at the deadline. If that is within a second of
+  /// resuming, the leaders are asked first, which can take two seconds more.
+  ///
+  /// Failures are final: cursor_too_old; not_strong if the bucket was dropped; quorum_not_met if no
+  /// leader with a quorum has confirmed one of its shards for 8 s; overloaded if too many feeds are
+  /// catching up. After the last two, cursor() resumes it.
   virtual Task<Outcome<std::vector<Change>>> next(Instant deadline) = 0;
   /// Ends the current wait in next(), or else the next one.
   virtual void wake() = 0;
@@ -56,6 +60,7 @@ class Service {
   /// Succeeds once the lease's keys are deleted.
   virtual Task<Outcome<void>> revoke_lease(Target target, Revision lease, Caller caller) = 0;
 
+  /// Fails with overloaded if it would have to wait and lock_waits_max requests do so already.
   virtual Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) = 0;
   /// Releases the lock, or leaves its queue. Fails with fenced if the token is in neither place.
   virtual Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) = 0;

@@ -9,4 +9,6 @@ suites += {'shards': [
     'lifecycle_test.cpp',
     'faults_test.cpp',
     'moves_test.cpp',
+    'waiters_test.cpp',
+    'watches_test.cpp',
   ), [sim_cluster, strong]]}

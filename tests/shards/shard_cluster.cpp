@@ -57,6 +57,7 @@ Status ShardCluster::create(unsigned shards, unsigned n, std::vector<bool> has_k
   properties.conflicts = cluster::Conflicts::strong;
   properties.shards = shards;
   properties.n = n;
+  properties.watch = watched;
   const KeyCheck look = [has_keys = std::move(has_keys), next = std::size_t{0}]() mutable {
     return keys_found(next < has_keys.size() && has_keys[next++]);
   };

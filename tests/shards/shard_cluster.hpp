@@ -22,6 +22,7 @@ class ShardCluster {
   explicit ShardCluster(std::uint64_t seed, node::SimClusterOptions options = {});
 
   node::SimCluster sim;
+  bool watched = false;  ///< For create().
 
   /// `has_keys` is what the check for eventually consistent keys answers, in turn; then false.
   Status create(unsigned shards, unsigned n = 3, std::vector<bool> has_keys = {});

@@ -3,6 +3,7 @@ suites += {'strong': [
   files(
     'encoding_test.cpp',
     'evaluate_test.cpp',
+    'event_fanout_test.cpp',
     'fake_bucket.cpp',
     'fake_term.cpp',
     'holds_test.cpp',

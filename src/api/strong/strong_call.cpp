@@ -50,6 +50,8 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
       return {422, "idempotency_key_reused", detail};
     case Code::no_leader:
       return {503, "no_leader", detail};
+    case Code::quorum_not_met:
+      return {503, "quorum_not_met", detail};
     case Code::overloaded:
       return {503, "overloaded", detail};
     case Code::key_busy:

@@ -26,6 +26,11 @@ CallHandle Calls::open(Respond respond, std::size_t size, Instant now, Instant d
 
 bool Calls::full() const { return bytes_ > open_call_bytes_max; }
 
+void Calls::park(CallHandle call) {
+  if (const auto found = open_.find(call.id); found != open_.end())
+    bytes_ -= std::exchange(found->second.size, 0);
+}
+
 void Calls::respond(CallHandle call, const ShardResponse& response) {
   finish(call.id, encode_shard_response(response));
 }

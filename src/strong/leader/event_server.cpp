@@ -1,5 +1,6 @@
 #include "strong/leader/event_server.hpp"
 
+#include "strong/model/cursors.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
@@ -11,11 +12,6 @@ namespace {
 /// Of the event rows that one poll examines. The row that exceeds it is the last.
 constexpr std::size_t poll_bytes_max = 128 * 1024;
 constexpr std::size_t waiting_polls_max = 8192;
-
-Failure events_gone() {
-  return {FailureCode::cursor_too_old,
-          "the changes after this cursor are no longer kept; list the bucket and watch again"};
-}
 
 /// Requires that an event after `after` was applied.
 ShardResponse scan_events(const Rows& rows, FeedPosition after, std::string_view prefix) {
@@ -55,6 +51,7 @@ void EventServer::poll(CallHandle call, PollCall request) {
   if (waiting_.size() >= waiting_polls_max)
     return term_.calls.respond(call,
                                Failure{FailureCode::overloaded, "the shard has too many watchers"});
+  term_.calls.park(call);
   waiting_.push_back(std::move(waiting));
 }
 
@@ -72,7 +69,7 @@ bool EventServer::try_serve(const WaitingPoll& poll, Instant now) {
     return true;
   }
   if (poll.until > now) return false;
-  term_.calls.respond(poll.call, Events{.position = poll.after});
+  term_.calls.respond_read(poll.call, 0, Events{.position = poll.after});
   return true;
 }
 

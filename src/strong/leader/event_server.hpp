@@ -8,7 +8,7 @@
 namespace ouro::strong {
 
 /// Returns applied events only. Those are the same on every replica, so a poll needs no barrier
-/// except where it says that a position is current or invalid.
+/// except where it says that a position is current or invalid, or that nothing has happened.
 class EventServer {
  public:
   explicit EventServer(TermContext& term) : term_(term) {}

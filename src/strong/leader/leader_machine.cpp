@@ -25,14 +25,15 @@ constexpr ShardTime lease_stamp_interval_ms = 200;
 constexpr ShardTime idle_stamp_interval_ms = 4950;
 constexpr Duration load_retry_interval = std::chrono::seconds(1);
 
-/// Requests that end work or keep leases alive are admitted even under overload.
+/// Requests that end work or keep leases alive are admitted even under overload. So are polls, of
+/// which one serves all watches of a loop.
 bool is_urgent(const ShardRequest& request) {
   if (const auto* const lease = std::get_if<LeaseCall>(&request))
     return lease->action != LeaseCall::Action::show;
   return std::holds_alternative<ResolveCall>(request) ||
          std::holds_alternative<InquireCall>(request) ||
          std::holds_alternative<ReleaseCall>(request) ||
-         std::holds_alternative<UnlockCall>(request);
+         std::holds_alternative<UnlockCall>(request) || std::holds_alternative<PollCall>(request);
 }
 
 KeyLayout layout_of(const Leadership& host) {

@@ -79,6 +79,10 @@ void LeaseServer::await(CallHandle call, const AwaitCall& request) {
   const ShardResponse status = status_of(request.lease, request.token);
   const auto* const grant = std::get_if<LockGrant>(&status);
   if (grant == nullptr || grant->position == 0) return respond_unwritten(call, status);
+  if (lock_waiters_.size() >= lock_waits_max)
+    return term_.calls.respond(
+        call, Failure{FailureCode::overloaded, "too many requests wait for locks of this bucket"});
+  term_.calls.park(call);
   const Instant until = term_.host.now() + std::chrono::milliseconds(request.wait_ms);
   lock_waiters_.emplace(request.token,
                         LockWaiter{call, request.lease, std::min(until, call.deadline)});

@@ -35,6 +35,11 @@ Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::si
   return std::move(*cursor);
 }
 
+Failure events_gone() {
+  return {FailureCode::cursor_too_old,
+          "the changes after this cursor are no longer kept; list the bucket and watch again"};
+}
+
 KeyRange range_of(const List& list) {
   KeyRange range{std::max(list.prefix, list.start), list.prefix};
   while (!range.end.empty() && range.end.back() == '\xff') range.end.pop_back();

@@ -29,6 +29,9 @@ std::string format_cursor(const Cursor& cursor);
 /// cursor_too_old if it is of another bucket.
 Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards);
 
+/// The failure for a position whose following events are not kept, or that does not exist.
+Failure events_gone();
+
 /// The keys that have the prefix and lie between `start` and `end`.
 KeyRange range_of(const List& list);
 

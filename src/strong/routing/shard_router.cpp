@@ -47,8 +47,8 @@ Result<NodeId> ShardRouter::next_node(const ShardAddress& to, NodeId hint,
   return no_shard_leader(to);
 }
 
-Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request,
-                                            Instant deadline) {
+Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request, Instant deadline,
+                                            Duration search_pause) {
   if (request.size() > call_size_max)
     co_return Error{ErrorCode::invalid_argument, "the request to a shard is too large"};
   const ShardEndpoint::Parts& parts = endpoint_.parts();
@@ -61,8 +61,9 @@ Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request
     const Result<NodeId> node = next_node(to, hint, tried);
     if (!node && node.error().code != ErrorCode::unreachable) co_return node.error();
     if (!node) {
-      if (clock.now() + pause + attempt_time_min >= deadline) break;
-      co_await sleep_until(clock, clock.now() + pause);
+      const Duration room = deadline - clock.now() - attempt_time_min;
+      if (pause >= room) break;
+      co_await sleep_until(clock, clock.now() + std::clamp(search_pause, pause, room));
       pause = std::min(2 * pause, search_pause_max);
       tried.clear();
       hint = raft::no_node;

@@ -15,7 +15,8 @@ class ShardRouter final : public Router {
   /// `endpoint` outlives it.
   explicit ShardRouter(ShardEndpoint& endpoint) : endpoint_(endpoint) {}
 
-  Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request, Instant deadline) override;
+  Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request, Instant deadline,
+                                 Duration search_pause) override;
   /// Calls make no further attempts.
   void shut_down() { closing_ = true; }
 

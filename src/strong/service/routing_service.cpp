@@ -7,6 +7,9 @@
 #include "strong/service/shard_feed.hpp"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
+#include <stop_token>
 #include <type_traits>
 #include <utility>
 
@@ -17,9 +20,25 @@ using CallKind = RetryState::Kind;
 
 /// A wait for a lock is a series of calls, so that it can be stopped and follows a new leader.
 constexpr Duration lock_wait_slice = std::chrono::milliseconds(1500);
+constexpr std::uint64_t lock_wait_spread_ms = 256;
 constexpr Duration lock_wait_timeout = std::chrono::milliseconds(500);
 constexpr Duration lock_wait_retry_pause = std::chrono::milliseconds(50);
+/// Without a leader, each waiter pauses this long for every waiter of the loop. Together they then
+/// retry 10,000 times a second at most, which leaves the loop free for the election.
+constexpr Duration lock_retry_spacing = std::chrono::microseconds(100);
 constexpr std::size_t listed_locks_max = 1000;
+
+/// Counts one request that may wait for a lock, for as long as it lives.
+class LockWait {
+ public:
+  explicit LockWait(std::shared_ptr<std::size_t> count) : count_(std::move(count)) { ++*count_; }
+  LockWait(const LockWait&) = delete;
+  LockWait& operator=(const LockWait&) = delete;
+  ~LockWait() { --*count_; }
+
+ private:
+  std::shared_ptr<std::size_t> count_;
+};
 
 template <class T>
 Task<Outcome<T>> failed(Failure failure) {
@@ -71,27 +90,22 @@ class RoutingService final : public LoopService {
         acquire.wait > std::chrono::seconds(lock_wait_seconds_max))
       co_return Failure{FailureCode::invalid_argument,
                         "wait must be 0 to " + std::to_string(lock_wait_seconds_max) + " seconds"};
+    // At the limit, a request can still take a lock that is free.
+    const bool waits = acquire.wait > Duration::zero();
+    const bool admitted = waits && *lock_waits_ < lock_waits_max;
+    std::optional<LockWait> counted;
+    if (admitted) counted.emplace(lock_waits_);
     const Instant until = client_.clock().now() + acquire.wait;
-    const ShardRequest request =
-        AcquireCall{acquire.name, acquire.lease, acquire.wait > Duration::zero(), acquire.caller};
+    const ShardRequest request = AcquireCall{acquire.name, acquire.lease, admitted, acquire.caller};
     Outcome<LockGrant> grant = co_await call_first<LockGrant>(target, request, CallKind::write);
-    const Instant deadline = target.deadline + acquire.wait;
-    while (grant && grant->position != 0 && !acquire.stop.stop_requested() && !client_.closed()) {
-      const Instant now = client_.clock().now();
-      if (now >= until) break;
-      const Duration slice = std::min(until - now, lock_wait_slice);
-      const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(slice).count();
-      const ShardRequest wait =
-          AwaitCall{grant->lease, grant->token, static_cast<std::uint32_t>(wait_ms)};
-      target.deadline = std::min(deadline, now + slice + lock_wait_timeout);
-      Outcome<LockGrant> latest = co_await call_first<LockGrant>(target, wait, CallKind::read);
-      // The place is logged, so a shard that is unavailable leaves the request queued.
-      if (latest || !latest.error().retryable())
-        grant = std::move(latest);
-      else
-        co_await sleep_until(client_.clock(), client_.clock().now() + lock_wait_retry_pause);
-    }
-    co_return grant;
+    const bool held = grant ? grant->position != 0 : grant.error().code == FailureCode::lock_held;
+    if (!held || !waits) co_return grant;
+    if (!admitted || !grant)
+      co_return Failure{FailureCode::overloaded,
+                        "too many requests wait for locks on this node; retry later, or use "
+                        "another node"};
+    target.deadline += acquire.wait;
+    co_return co_await await_lock(std::move(target), *grant, until, std::move(acquire.stop));
   }
 
   Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) override {
@@ -131,13 +145,45 @@ class RoutingService final : public LoopService {
                                              std::string since) override {
     Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<std::unique_ptr<Feed>>(route.error());
-    return open_feed(client_, std::move(*route), std::move(prefix), std::move(since),
+    return open_feed(subscriptions_, std::move(*route), std::move(prefix), std::move(since),
                      target.deadline);
   }
 
   Task<void> close() override { return client_.close(); }
 
  private:
+  /// Polls a place in a lock's queue until it holds the lock, or until `until`.
+  Task<Outcome<LockGrant>> await_lock(Target target, LockGrant grant, Instant until,
+                                      std::stop_token stop) {
+    Clock& clock = client_.clock();
+    while (grant.position != 0 && !stop.stop_requested() && !client_.closed()) {
+      const Instant now = clock.now();
+      if (now >= until) break;
+      const Outcome<BucketRoute> route = client_.route(target.bucket);
+      if (!route) co_return route.error();
+      // Slices differ, so that waiters that began together do not keep polling together.
+      const Duration spread = std::chrono::milliseconds(grant.token % lock_wait_spread_ms);
+      const Duration slice = std::min(until - now, lock_wait_slice - spread);
+      const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(slice).count();
+      const AwaitCall wait{grant.lease, grant.token, static_cast<std::uint32_t>(wait_ms)};
+      const Duration pause = lock_retry_spacing * static_cast<Duration::rep>(*lock_waits_);
+      LeaderCall request{route->address(0), encode_shard_request(wait), CallKind::read,
+                         std::min(target.deadline, now + slice + lock_wait_timeout), pause};
+      const Outcome<LockGrant> latest = co_await call<LockGrant>(std::move(request));
+      if (latest) {
+        grant = *latest;
+        continue;
+      }
+      if (!latest.error().retryable()) co_return latest;
+      // The place is logged, so a shard that is unavailable or full leaves the request queued.
+      const bool full = latest.error().code == FailureCode::overloaded;
+      const Instant retry_at =
+          std::max(clock.now() + lock_wait_retry_pause, full ? now + slice : now + pause);
+      co_await sleep_until(clock, std::min(until, retry_at));
+    }
+    co_return grant;
+  }
+
   template <class T>
   Task<Outcome<T>> call(LeaderCall request) {
     ShardResponse response = co_await client_.call(std::move(request));
@@ -159,6 +205,8 @@ class RoutingService final : public LoopService {
   }
 
   ShardClient client_;
+  Subscriptions subscriptions_{client_};
+  std::shared_ptr<std::size_t> lock_waits_ = std::make_shared<std::size_t>(0);
 };
 
 }  // namespace

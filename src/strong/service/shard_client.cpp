@@ -50,7 +50,8 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
 Task<ShardResponse> ShardClient::call(LeaderCall call) {
   RetryState retry(call.kind);
   while (true) {
-    const Result<SharedBytes> result = co_await router_.call(call.to, call.request, call.deadline);
+    const Result<SharedBytes> result =
+        co_await router_.call(call.to, call.request, call.deadline, call.search_pause);
     ShardResponse response = decode_shard_response(result);
     Failure* const failure = std::get_if<Failure>(&response);
     if (failure == nullptr) co_return response;

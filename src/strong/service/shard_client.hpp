@@ -29,6 +29,7 @@ struct LeaderCall {
   SharedBytes request{};  ///< An encoded ShardRequest.
   RetryState::Kind kind = RetryState::Kind::read;
   Instant deadline{};
+  Duration search_pause{};  ///< See Router::call().
 };
 
 /// One per data loop, for use on that loop only.

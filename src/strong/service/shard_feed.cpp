@@ -1,10 +1,8 @@
 #include "strong/service/shard_feed.hpp"
 
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 #include "strong/model/cursors.hpp"
-#include "strong/model/encoding.hpp"
-#include "strong/service/listing.hpp"
+#include "strong/service/feed_fetch.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -14,156 +12,218 @@
 namespace ouro::strong {
 namespace {
 
-constexpr std::uint32_t poll_wait_ms = 2000;
-/// In addition to the wait.
-constexpr Duration poll_timeout = std::chrono::seconds(2);
-constexpr Duration poll_retry_pause = std::chrono::milliseconds(200);
+/// The subscription lags a little behind the leaders. A feed that would report "no changes" within
+/// this time of resuming asks them first, so that a short poll sees the writes before it.
+constexpr Duration short_poll_max = std::chrono::seconds(1);
+constexpr Duration synchronize_timeout = std::chrono::seconds(2);
+/// How long a new feed gives a silent subscription to notice that the network is back.
+constexpr Duration silence_grace = std::chrono::milliseconds(500);
 
-struct Polled {
-  std::size_t index = 0;  // among the shards of the feed
-  ShardResponse response{};
-};
-using PollInbox = Inbox<std::optional<Polled>>;  // nothing: wake()
-
-Task<void> poll_into(ShardClient& client, LeaderCall call, std::size_t index,
-                     std::shared_ptr<PollInbox> inbox) {
-  ShardResponse response = co_await client.call(std::move(call));
-  if (std::holds_alternative<Failure>(response) && !client.closed())
-    co_await sleep_until(client.clock(), client.clock().now() + poll_retry_pause);
-  inbox->send(Polled{index, std::move(response)});
-}
-
-/// Has at most one poll outstanding or unread for each shard, so a slow client queues nothing.
+/// A reader of the loop's subscription. It has at most one fetch running or unread, so a slow
+/// client queues nothing.
 class ShardFeed final : public Feed {
  public:
-  ShardFeed(ShardClient& client, BucketRoute route, std::string prefix)
-      : client_(client),
-        route_(std::move(route)),
-        list_{.prefix = std::move(prefix)},
-        shards_(route_.layout.shards_of(list_.prefix)),
-        cursor_{.first_era = route_.first_era, .scope = watch_scope(list_.prefix)},
-        polling_(shards_.size(), false),
-        inbox_(std::make_shared<PollInbox>(client.clock())) {}
+  ShardFeed(std::shared_ptr<Subscription> subscription, std::string prefix)
+      : subscription_(std::move(subscription)),
+        fanout_(subscription_->fanout()),
+        clock_(subscription_->client().clock()),
+        timer_(clock_.make_timer()),
+        shards_(subscription_->route().layout.shards_of(prefix)),
+        cursor_{.first_era = subscription_->route().first_era, .scope = watch_scope(prefix)},
+        reader_{.prefix = std::move(prefix), .wake = [this] { timer_->wake(); }} {
+    subscription_->follow(shards_);
+  }
+  ShardFeed(const ShardFeed&) = delete;
+  ShardFeed& operator=(const ShardFeed&) = delete;
+  ~ShardFeed() override {
+    if (fetch_) fetch_->waiter = nullptr;
+    fanout_.remove(reader_);
+    subscription_->unfollow(shards_);
+  }
 
   Task<Outcome<void>> open(std::string since, Instant deadline) {
-    if (since == "0") co_return co_await take_cut(client_, route_, list_, cursor_, deadline);
-    const bool resumes = since != "now";
-    if (resumes) {
+    if (since != "now" && since != "0") {
       Outcome<Cursor> parsed = parse_cursor(since, cursor_, shards_.size());
       if (!parsed) co_return parsed.error();
       if (parsed->positions.empty())
         co_return Failure{FailureCode::invalid_argument, "the cursor is not that of a watch"};
       cursor_ = std::move(*parsed);
-      if (!cursor_.pins.empty()) co_return Outcome<void>();
-      deadline = std::min(deadline, client_.clock().now() + poll_timeout);
     }
-    std::vector<LeaderCall> calls;
-    calls.reserve(shards_.size());
-    for (std::size_t index = 0; index < shards_.size(); ++index)
-      calls.push_back(poll_call(index, 0, deadline));
-    std::vector<ShardResponse> responses = co_await client_.call_all(std::move(calls));
-    for (std::size_t index = 0; index < shards_.size(); ++index) {
-      Outcome<Events> events = expect_response<Events>(std::move(responses[index]));
-      if (!events && !(resumes && events.error().retryable())) co_return events.error();
-      if (!resumes) {
-        cursor_.positions.push_back(events->position);
-      } else if (events) {
-        polling_[index] = true;
-        inbox_->send(Polled{index, std::move(*events)});
-      }
+    if (subscription_->check_silence(shards_))
+      co_await sleep_until(clock_, std::min(deadline, clock_.now() + silence_grace));
+    if (auto failure = subscription_->check_silence(shards_)) co_return *failure;
+    Subscription::Shards unknown = since == "now" ? shards_ : unknown_shards();
+    if (!unknown.empty()) {
+      const Outcome<void> confirmed = co_await subscription_->confirm(std::move(unknown), deadline);
+      if (!confirmed) co_return confirmed;
     }
-    co_return Outcome<void>();
+    if (since == "now") {
+      for (const std::uint32_t shard : shards_)
+        cursor_.positions.push_back(subscription_->latest(shard).value_or(FeedPosition()));
+      join();
+      co_return Outcome<void>();
+    }
+    if (since == "0") co_return co_await begin_with_cut(deadline);
+    co_return co_await resume(deadline);
   }
 
   Task<Outcome<std::vector<Change>>> next(Instant deadline) override {
-    if (!cursor_.pins.empty()) co_return co_await next_of_cut(deadline);
     std::vector<Change> changes;
-    while (!failure_) {
-      if (changes.empty()) start_polls();
-      // Once there are changes, it only takes what has arrived already.
-      const Instant until = changes.empty() ? deadline : client_.clock().now();
-      std::optional<std::optional<Polled>> polled = co_await inbox_->next(until);
-      if (!polled || !*polled) break;
-      take(std::move(**polled), changes);
+    for (collect(changes); changes.empty() && !failure_ && !woken_; collect(changes)) {
+      if (!fetch_) start_fetch(clock_.now() + feed_silence_max);
+      if (clock_.now() < deadline)
+        co_await timer_->wait_until(deadline);
+      else if (clock_.now() < std::exchange(synchronize_until_, Instant::min()))
+        co_await subscription_->synchronize(shards_, clock_.now() + synchronize_timeout);
+      else
+        break;
     }
+    woken_ = false;
     if (failure_ && changes.empty()) co_return *failure_;
     co_return changes;
   }
 
-  void wake() override { inbox_->send(std::nullopt); }
+  void wake() override {
+    woken_ = true;
+    timer_->wake();
+  }
 
-  std::string cursor() const override { return format_cursor(cursor_); }
+  std::string cursor() const override {
+    Cursor current = cursor_;
+    current.positions.reserve(reader_.places.size());
+    for (const EventFanout::Place& place : reader_.places)
+      current.positions.push_back(fanout_.position(place));
+    return format_cursor(current);
+  }
 
  private:
-  LeaderCall poll_call(std::size_t index, std::uint32_t wait_ms, Instant deadline) const {
-    PollCall request{.prefix = list_.prefix, .wait_ms = wait_ms};
-    if (!cursor_.positions.empty()) request.after = cursor_.positions[index];
-    return {route_.address(shards_[index]), encode_shard_request(request), RetryState::Kind::read,
-            deadline};
-  }
-
-  void start_polls() {
-    const Instant deadline =
-        client_.clock().now() + std::chrono::milliseconds(poll_wait_ms) + poll_timeout;
+  /// Those that are not polled yet, or not known to have reached the cursor.
+  Subscription::Shards unknown_shards() const {
+    Subscription::Shards unknown;
     for (std::size_t index = 0; index < shards_.size(); ++index) {
-      if (polling_[index]) continue;
-      polling_[index] = true;
-      client_.nursery().spawn(
-          poll_into(client_, poll_call(index, poll_wait_ms, deadline), index, inbox_));
+      const std::optional<FeedPosition> latest = subscription_->latest(shards_[index]);
+      if (!latest || (!cursor_.positions.empty() && is_before(*latest, cursor_.positions[index])))
+        unknown.push_back(shards_[index]);
     }
+    return unknown;
   }
 
-  void take(Polled polled, std::vector<Change>& changes) {
-    polling_[polled.index] = false;
-    Outcome<Events> events = expect_response<Events>(std::move(polled.response));
-    if (!events) {
-      if (!events.error().retryable()) failure_ = events.error();
-      return;
+  /// Moves the cursor's positions to the reader.
+  void join() {
+    const std::vector<FeedPosition> positions = std::exchange(cursor_.positions, {});
+    reader_.places.reserve(shards_.size());
+    for (std::size_t index = 0; index < shards_.size(); ++index)
+      reader_.places.push_back({shards_[index], positions.at(index)});
+    fanout_.add(reader_);
+  }
+
+  Task<Outcome<void>> begin_with_cut(Instant deadline) {
+    spawn_fetch({}, deadline);
+    const Outcome<void> fetched = co_await await_fetch(deadline);
+    if (!fetched) co_return fetched;
+    cursor_ = fetch_->cursor;
+    join();
+    co_return fetched;
+  }
+
+  /// Awaits the first fetch, so that a cursor that is too old fails the request itself.
+  Task<Outcome<void>> resume(Instant deadline) {
+    if (!unknown_shards().empty()) co_return events_gone();
+    join();
+    start_fetch(deadline);
+    Outcome<void> fetched;
+    if (fetch_) fetched = co_await await_fetch(deadline);
+    synchronize_until_ = clock_.now() + short_poll_max;
+    co_return fetched;
+  }
+
+  Task<Outcome<void>> await_fetch(Instant deadline) {
+    // The fetch ends at the same deadline, and knows why it has failed.
+    deadline += feed_retry_pause;
+    while (!fetch_->done && clock_.now() < deadline) co_await timer_->wait_until(deadline);
+    if (!fetch_->done) co_return too_many_fetches();
+    if (fetch_->failure) co_return *fetch_->failure;
+    co_return Outcome<void>();
+  }
+
+  /// Starts a fetch if the buffer does not have what comes next.
+  void start_fetch(Instant deadline) {
+    if (!cursor_.pins.empty()) return spawn_fetch({}, deadline);
+    std::vector<FeedFetch::Gap> gaps;
+    for (std::size_t index = 0; index < reader_.places.size(); ++index)
+      if (fanout_.gap(reader_.places[index]) > 0) gaps.push_back({index, reader_.places[index]});
+    if (!gaps.empty()) spawn_fetch(std::move(gaps), deadline);
+  }
+
+  void spawn_fetch(std::vector<FeedFetch::Gap> gaps, Instant deadline) {
+    fetch_ = std::make_shared<FeedFetch>(
+        FeedFetch{reader_.prefix, std::move(gaps), cursor_, timer_.get()});
+    subscription_->client().nursery().spawn(run_fetch(subscription_, fetch_, deadline));
+  }
+
+  /// Takes everything that is available without waiting.
+  void collect(std::vector<Change>& changes) {
+    if (failure_) return;
+    if (fetch_ && fetch_->done) take_fetched(*std::exchange(fetch_, nullptr), changes);
+    if (failure_) return;
+    for (EventFanout::Place& place : reader_.places) {
+      if (!cursor_.pins.empty() || !place.behind || fanout_.gap(place) > 0) continue;
+      Events events = fanout_.read(place, reader_.prefix);
+      if (!events.groups.empty()) subscription_->hurry(place.shard);
+      take_events(place, std::move(events), changes);
     }
-    for (EventGroup& group : events->groups) {
-      for (KeyEvent& event : group.events)
-        changes.push_back({std::move(event.key), event.etag != 0, event.etag});
-      cursor_.positions[polled.index].count = group.count;
-      if (!group.events.empty()) changes.back().cursor = cursor();
+    failure_ = subscription_->failure();
+    if (!failure_) failure_ = subscription_->check_silence(shards_);
+  }
+
+  void take_fetched(FeedFetch& fetch, std::vector<Change>& changes) {
+    failure_ = std::move(fetch.failure);
+    if (fetch.page) take_page(*fetch.page, changes);
+    for (FeedFetch::Gap& gap : fetch.gaps) {
+      EventFanout::Place& place = reader_.places[gap.index];
+      // The feed may have read the same events from the buffer meanwhile.
+      if (gap.events && !is_before(gap.place.position, fanout_.position(place)))
+        take_events(place, std::move(*gap.events), changes);
     }
-    cursor_.positions[polled.index] = events->position;
   }
 
   /// The next keys of the cut with which since=0 begins.
-  Task<Outcome<std::vector<Change>>> next_of_cut(Instant deadline) {
-    const Instant until = client_.clock().now() + poll_timeout;
-    const Outcome<Page> page = co_await read_page(client_, route_, list_, cursor_, until);
-    std::vector<Change> changes;
-    if (!page) {
-      if (!page.error().retryable()) co_return page.error();
-      co_await sleep_until(client_.clock(),
-                           std::min(deadline, client_.clock().now() + poll_retry_pause));
-      co_return changes;
-    }
-    if (!page->more) {
+  void take_page(const Page& page, std::vector<Change>& changes) {
+    for (const Listed& item : page.items) changes.push_back({item.key, true, item.value.etag});
+    if (!page.items.empty()) cursor_.next = page.items.back().key + '\0';
+    if (!page.more) {
       cursor_.pins.clear();
       cursor_.next.clear();
-      if (page->items.empty()) co_return co_await next(deadline);
     }
-    changes.reserve(page->items.size());
-    for (const Listed& item : page->items) changes.push_back({item.key, true, item.value.etag});
-    if (!changes.empty()) changes.back().cursor = cursor();
-    co_return changes;
+    if (!page.items.empty()) changes.back().cursor = cursor();
   }
 
-  ShardClient& client_;
-  const BucketRoute route_;
-  const List list_;
-  const std::vector<std::uint32_t> shards_;
-  Cursor cursor_;
-  std::vector<bool> polling_;
-  std::shared_ptr<PollInbox> inbox_;
+  void take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
+    for (EventGroup& group : events.groups) {
+      for (KeyEvent& event : group.events)
+        changes.push_back({std::move(event.key), event.etag != 0, event.etag});
+      place.position.count = group.count;
+      changes.back().cursor = cursor();
+    }
+    fanout_.advance(place, events.position);
+  }
+
+  const std::shared_ptr<Subscription> subscription_;
+  EventFanout& fanout_;
+  Clock& clock_;
+  const std::unique_ptr<Timer> timer_;
+  const Subscription::Shards shards_;
+  Cursor cursor_;  // once the feed is open, its positions are in reader_
+  EventFanout::Reader reader_;
+  std::shared_ptr<FeedFetch> fetch_;
+  Instant synchronize_until_ = Instant::min();
+  bool woken_ = false;
   std::optional<Failure> failure_;
 };
 
 }  // namespace
 
-Task<Outcome<std::unique_ptr<Feed>>> open_feed(ShardClient& client, BucketRoute route,
+Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, BucketRoute route,
                                                std::string prefix, std::string since,
                                                Instant deadline) {
   if (!route.watched)
@@ -172,7 +232,7 @@ Task<Outcome<std::unique_ptr<Feed>>> open_feed(ShardClient& client, BucketRoute 
   if (prefix.size() > strong_key_size_max)
     co_return Failure{FailureCode::invalid_argument,
                       "a prefix may have up to " + std::to_string(strong_key_size_max) + " bytes"};
-  auto feed = std::make_unique<ShardFeed>(client, std::move(route), std::move(prefix));
+  auto feed = std::make_unique<ShardFeed>(subscriptions.of(route), std::move(prefix));
   const Outcome<void> opened = co_await feed->open(std::move(since), deadline);
   if (!opened) co_return opened.error();
   co_return std::unique_ptr<Feed>(std::move(feed));

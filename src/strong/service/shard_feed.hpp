@@ -1,16 +1,16 @@
-// Follows the changes of a strong bucket by polling its shards.
+// Follows the changes of a strong bucket for one client.
 #pragma once
 
 #include "strong/service.hpp"
-#include "strong/service/shard_client.hpp"
+#include "strong/service/subscription.hpp"
 
 #include <memory>
 #include <string>
 
 namespace ouro::strong {
 
-/// As Service::watch(). The client outlives the feed.
-Task<Outcome<std::unique_ptr<Feed>>> open_feed(ShardClient& client, BucketRoute route,
+/// As Service::watch().
+Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, BucketRoute route,
                                                std::string prefix, std::string since,
                                                Instant deadline);
 

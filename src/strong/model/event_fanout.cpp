@@ -1,0 +1,179 @@
+#include "strong/model/event_fanout.hpp"
+
+#include "base/check.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// Null if the reader does not follow the shard.
+EventFanout::Place* place_in(EventFanout::Reader& reader, std::uint32_t shard) {
+  EventFanout::Place& place = reader.places.at(reader.places.size() == 1 ? 0 : shard);
+  return place.shard == shard ? &place : nullptr;
+}
+
+void append_matching(const EventGroup& group, std::string_view prefix, Events& out) {
+  EventGroup matching{group.count};
+  for (const KeyEvent& event : group.events)
+    if (event.key.starts_with(prefix)) matching.events.push_back(event);
+  if (!matching.events.empty()) out.groups.push_back(std::move(matching));
+}
+
+}  // namespace
+
+bool is_before(FeedPosition a, FeedPosition b) {
+  return std::tie(a.recovered_era, a.count) < std::tie(b.recovered_era, b.count);
+}
+
+Events filter_events(const Events& events, std::string_view prefix) {
+  Events filtered{.position = events.position};
+  for (const EventGroup& group : events.groups) append_matching(group, prefix, filtered);
+  return filtered;
+}
+
+std::size_t memory_of(const EventGroup& group) {
+  std::size_t bytes = sizeof group;
+  for (const KeyEvent& event : group.events) bytes += sizeof event + event.key.size();
+  return bytes;
+}
+
+EventFanout::EventFanout(std::uint32_t shards, std::size_t buffer_bytes)
+    : shard_bytes_max_(buffer_bytes / shards), buffers_(shards) {}
+
+void EventFanout::restart(std::uint32_t shard, FeedPosition head) {
+  each_place(shard, [&](Reader& reader, Place& place) {
+    place.position = position(place);
+    place.behind = is_before(place.position, head);
+    if (place.behind) reader.wake();
+  });
+  buffers_.at(shard) = {head, head.count, {}, 0};
+}
+
+bool EventFanout::append(std::uint32_t shard, Events events) {
+  Buffer& buffer = buffers_.at(shard);
+  check(buffer.head.has_value());
+  const std::uint64_t serial = ++appends_;
+  bool matched = false;
+  FeedPosition before_match = events.position;
+  // The first match of a prefix is enough: its readers read the buffer from there on.
+  const std::function<void(Readers&)> notify = [&](Readers& readers) {
+    if (std::exchange(readers.last_append, serial) == serial) return;
+    matched = true;
+    for (const auto& [id, reader] : readers.by_id) {
+      Place* const place = place_in(*reader, shard);
+      if (place == nullptr || place->behind || !is_before(place->position, events.position))
+        continue;
+      place->position = std::max(place->position, before_match, is_before);
+      place->behind = true;
+      reader->wake();
+    }
+  };
+  for (EventGroup& group : events.groups) {
+    before_match.count = group.count - 1;
+    for (const KeyEvent& event : group.events) match(event.key, notify);
+    buffer.bytes += memory_of(group);
+    buffer.groups.push_back(std::move(group));
+  }
+  buffer.head = events.position;
+  if (!events.groups.empty()) trim(buffer, events.groups.size());
+  return matched;
+}
+
+void EventFanout::backfill(std::uint32_t shard, FeedPosition after, const Events& events) {
+  Buffer& buffer = buffers_.at(shard);
+  if (!buffer.head || after.recovered_era != buffer.head->recovered_era ||
+      after.count >= buffer.tail || events.position.count < buffer.tail)
+    return;
+  const std::size_t kept = buffer.groups.size();
+  for (auto group = events.groups.rbegin(); group != events.groups.rend(); ++group) {
+    if (group->count > buffer.tail) continue;
+    buffer.bytes += memory_of(*group);
+    buffer.groups.push_front(*group);
+  }
+  buffer.tail = after.count;
+  trim(buffer, kept);
+}
+
+void EventFanout::trim(Buffer& buffer, std::size_t kept) const {
+  while (buffer.bytes > shard_bytes_max_ && buffer.groups.size() > kept) {
+    buffer.bytes -= memory_of(buffer.groups.front());
+    buffer.tail = buffer.groups.front().count;
+    buffer.groups.pop_front();
+  }
+}
+
+void EventFanout::add(Reader& reader) {
+  check(reader.id == 0 && (reader.places.size() == 1 || reader.places.size() == buffers_.size()));
+  for (Place& place : reader.places) advance(place, place.position);
+  reader.id = ++last_id_;
+  by_prefix_[reader.prefix].by_id.emplace(reader.id, &reader);
+}
+
+void EventFanout::remove(Reader& reader) {
+  if (reader.id == 0) return;
+  const auto readers = by_prefix_.find(reader.prefix);
+  readers->second.by_id.erase(std::exchange(reader.id, 0));
+  if (readers->second.by_id.empty()) by_prefix_.erase(readers);
+}
+
+void EventFanout::wake_readers(std::uint32_t shard) {
+  each_place(shard, [](Reader& reader, Place& /*place*/) { reader.wake(); });
+}
+
+FeedPosition EventFanout::position(const Place& place) const {
+  if (place.behind) return place.position;
+  return std::max(place.position, head(place.shard).value_or(place.position), is_before);
+}
+
+std::uint64_t EventFanout::gap(const Place& place) const {
+  const Buffer& buffer = buffers_.at(place.shard);
+  if (!place.behind) return 0;
+  if (!buffer.head || place.position.recovered_era != buffer.head->recovered_era)
+    return std::numeric_limits<std::uint64_t>::max();
+  return buffer.tail - std::min(buffer.tail, place.position.count);
+}
+
+Events EventFanout::read(const Place& place, std::string_view prefix) const {
+  check(place.behind && gap(place) == 0);
+  const Buffer& buffer = buffers_.at(place.shard);
+  Events events{.position = buffer.head.value_or(place.position)};
+  auto group =
+      std::ranges::upper_bound(buffer.groups, place.position.count, {}, &EventGroup::count);
+  for (; group != buffer.groups.end(); ++group) append_matching(*group, prefix, events);
+  return events;
+}
+
+void EventFanout::advance(Place& place, FeedPosition position) const {
+  const std::optional<FeedPosition> end = head(place.shard);
+  check(end.has_value());
+  place.position = position;
+  place.behind = is_before(position, end.value_or(position));
+}
+
+// Every indexed prefix of `key` is also a prefix of the last entry that does not sort after it.
+void EventFanout::match(std::string_view key, const std::function<void(Readers&)>& visit) {
+  for (auto entry = by_prefix_.upper_bound(key); entry != by_prefix_.begin();) {
+    --entry;
+    const std::string_view prefix = entry->first;
+    if (key.starts_with(prefix)) {
+      visit(entry->second);
+    } else {
+      const auto common = std::ranges::mismatch(key, prefix).in1 - key.begin();
+      key = key.substr(0, static_cast<std::size_t>(common));
+      entry = by_prefix_.upper_bound(key);
+    }
+  }
+}
+
+void EventFanout::each_place(std::uint32_t shard,
+                             const std::function<void(Reader&, Place&)>& visit) {
+  for (const auto& [prefix, readers] : by_prefix_)
+    for (const auto& [id, reader] : readers.by_id)
+      if (Place* const place = place_in(*reader, shard)) visit(*reader, *place);
+}
+
+}  // namespace ouro::strong

@@ -1,0 +1,107 @@
+#include "strong/service/feed_fetch.hpp"
+
+#include "runtime/coroutine.hpp"
+#include "strong/service/listing.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+/// A fetch counts as so many calls at least, which bounds the scans in a bucket with few shards.
+constexpr std::size_t fetch_weight_min = 8;
+/// A gap of up to so many groups is read without a prefix and added to the buffer, because feeds
+/// that resume together have similar positions.
+constexpr std::uint64_t shared_gap_max = 2048;
+/// A leader may know a position that it has not applied yet.
+constexpr Duration unapplied_pause = std::chrono::milliseconds(10);
+
+Task<Outcome<void>> fetch_page(Subscription& subscription, FeedFetch& fetch, Instant deadline) {
+  const List list{.prefix = fetch.prefix};
+  if (fetch.cursor.pins.empty()) {
+    const Outcome<void> taken = co_await take_cut(subscription.client(), subscription.route(), list,
+                                                  fetch.cursor, deadline);
+    if (!taken) co_return taken;
+  }
+  Cursor advanced = fetch.cursor;
+  Outcome<Page> page =
+      co_await read_page(subscription.client(), subscription.route(), list, advanced, deadline);
+  if (!page) co_return page.error();
+  fetch.page = std::move(*page);
+  co_return Outcome<void>();
+}
+
+Task<Outcome<void>> fetch_gaps(Subscription& subscription, FeedFetch& fetch, Instant deadline) {
+  EventFanout& fanout = subscription.fanout();
+  // The fetches ahead of this one may have filled the buffer.
+  std::erase_if(fetch.gaps, [&](const FeedFetch::Gap& gap) { return fanout.gap(gap.place) == 0; });
+  std::vector<LeaderCall> calls;
+  std::vector<bool> unfiltered;
+  for (const FeedFetch::Gap& gap : fetch.gaps) {
+    unfiltered.push_back(fetch.prefix.empty() || fanout.gap(gap.place) <= shared_gap_max);
+    const PollCall request{gap.place.position, unfiltered.back() ? "" : fetch.prefix, 0};
+    calls.push_back(subscription.poll_call(gap.place.shard, request, deadline));
+  }
+  std::vector<ShardResponse> responses = co_await subscription.client().call_all(std::move(calls));
+  Outcome<void> outcome;
+  bool advanced = false;
+  for (std::size_t at = 0; at < fetch.gaps.size(); ++at) {
+    FeedFetch::Gap& gap = fetch.gaps[at];
+    const Outcome<Events> events = expect_response<Events>(std::move(responses[at]));
+    if (!events && !events.error().retryable()) co_return events.error();
+    if (!events) {
+      outcome = events.error();
+      continue;
+    }
+    if (unfiltered[at]) fanout.backfill(gap.place.shard, gap.place.position, *events);
+    advanced = advanced || is_before(gap.place.position, events->position);
+    gap.events = filter_events(*events, fetch.prefix);
+  }
+  if (advanced) co_return Outcome<void>();
+  Clock& clock = subscription.client().clock();
+  if (outcome && !fetch.gaps.empty()) co_await sleep_until(clock, clock.now() + unapplied_pause);
+  co_return outcome;
+}
+
+Task<Outcome<void>> fetch_in_turn(Subscription& subscription, FeedFetch& fetch, Instant deadline) {
+  const bool lists = fetch.gaps.empty();
+  const std::size_t calls =
+      lists ? subscription.route().layout.shards_of(fetch.prefix).size() : fetch.gaps.size();
+  kv::Turns::Turn turn(subscription.fetches(), std::max(calls, fetch_weight_min));
+  const bool admitted = co_await turn.comes(deadline);
+  if (!admitted || fetch.waiter == nullptr) co_return too_many_fetches();
+  if (lists) co_return co_await fetch_page(subscription, fetch, deadline);
+  const Instant until = std::min(deadline, subscription.client().clock().now() + feed_call_timeout);
+  co_return co_await fetch_gaps(subscription, fetch, until);
+}
+
+}  // namespace
+
+Task<void> run_fetch(std::shared_ptr<Subscription> subscription, std::shared_ptr<FeedFetch> fetch,
+                     Instant deadline) {
+  ShardClient& client = subscription->client();
+  while (fetch->waiter != nullptr) {
+    const Outcome<void> fetched = co_await fetch_in_turn(*subscription, *fetch, deadline);
+    if (fetched) break;
+    const Instant retry_at = client.clock().now() + feed_retry_pause;
+    if (!fetched.error().retryable() || retry_at + feed_retry_pause >= deadline ||
+        client.closed()) {
+      Failure failure = fetched.error();
+      if (failure.code == FailureCode::no_leader || failure.code == FailureCode::timeout)
+        failure.code = FailureCode::quorum_not_met;
+      fetch->failure = std::move(failure);
+      break;
+    }
+    co_await sleep_until(client.clock(), retry_at);
+  }
+  fetch->done = true;
+  if (fetch->waiter != nullptr) fetch->waiter->wake();
+}
+
+Failure too_many_fetches() {
+  return {FailureCode::overloaded,
+          "too many watches of this bucket are catching up on this node; retry shortly"};
+}
+
+}  // namespace ouro::strong

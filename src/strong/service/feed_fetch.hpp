@@ -1,0 +1,43 @@
+// What a feed reads by itself: the keys of a cut, and events that the subscription's buffer lacks.
+#pragma once
+
+#include "strong/model/cursors.hpp"
+#include "strong/service/subscription.hpp"
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+/// One step, shared by a feed and the task that runs it.
+struct FeedFetch {
+  /// The events that follow a place.
+  struct Gap {
+    std::size_t index = 0;  ///< Among the places of the feed.
+    EventFanout::Place place{};
+    std::optional<Events> events{};  ///< With the feed's prefix only.
+  };
+
+  std::string prefix{};
+  /// If there are none, the page at `cursor` is read. If that has no pins, a cut is taken first.
+  std::vector<Gap> gaps{};
+  Cursor cursor{};
+  Timer* waiter = nullptr;  ///< Woken at the end. Null once the feed is gone.
+
+  bool done = false;
+  std::optional<Page> page{};
+  std::optional<Failure> failure{};  ///< Final for the feed.
+};
+
+/// Waits for its turn among the subscription's fetches, and retries until it has a page or at least
+/// one gap's events. None of its calls waits for a change.
+Task<void> run_fetch(std::shared_ptr<Subscription> subscription, std::shared_ptr<FeedFetch> fetch,
+                     Instant deadline);
+
+/// The failure of a fetch whose turn did not come.
+Failure too_many_fetches();
+
+}  // namespace ouro::strong

@@ -29,7 +29,7 @@ constexpr std::size_t lease_keys_max = 1000;
 constexpr std::size_t lease_locks_max = 1000;
 constexpr std::size_t lock_waiters_max = 1000;
 constexpr std::uint64_t lock_wait_seconds_max = 60;
-/// Requests that wait for any lock, on one data loop. A bucket's leader parks as many.
+/// Requests for any of a bucket's locks that its leader parks. Further ones poll their places.
 constexpr std::size_t lock_waits_max = 10'000;
 
 /// An ETag, a lease id or a fencing token: a 20-bit era, then a 44-bit counter of one shard.

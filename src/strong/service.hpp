@@ -60,7 +60,7 @@ class Service {
   /// Succeeds once the lease's keys are deleted.
   virtual Task<Outcome<void>> revoke_lease(Target target, Revision lease, Caller caller) = 0;
 
-  /// Fails with overloaded if it would have to wait and lock_waits_max requests do so already.
+  /// Fails with overloaded if it would have to wait and too many requests of this loop do.
   virtual Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) = 0;
   /// Releases the lock, or leaves its queue. Fails with fenced if the token is in neither place.
   virtual Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) = 0;

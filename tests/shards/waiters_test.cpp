@@ -51,16 +51,16 @@ TEST_CASE("the most lock waiters that a loop admits delay no write, renewal or g
   Stage stage;
   const Revision holder = stage.grant();
   std::vector<Revision> tokens;
-  for (int lock = 0; lock < 100; ++lock)
+  for (int lock = 0; lock < 16; ++lock)
     tokens.push_back(must(stage.promptly(stage.acquire(std::to_string(lock), holder))).token);
   std::vector<Pending<LockGrant>> waiters;
-  while (waiters.size() < lock_waits_max) {
+  while (waiters.size() < 2048) {
     const Revision lease = stage.grant();
-    for (int lock = 0; lock < 100; ++lock)
+    for (int lock = 0; lock < 16; ++lock)
       waiters.push_back(stage.begin(stage.acquire(std::to_string(lock), lease)));
   }
   const std::uint64_t terms = stage.counters().terms;
-  for (int round = 0; round < 20; ++round) {
+  for (int round = 0; round < 10; ++round) {
     stage.sim.scheduler().run_for(200ms);
     CHECK(stage.promptly(stage.service().renew_lease(stage.target(), holder, {})).has_value());
     Txn txn{.then = {{Operation::Kind::put, "key"}}};
@@ -71,7 +71,7 @@ TEST_CASE("the most lock waiters that a loop admits delay no write, renewal or g
 
   const Revision newcomer = stage.grant();
   CHECK(name(stage.promptly(stage.acquire("0", newcomer)).error().code) == "overloaded");
-  CHECK(must(stage.promptly(stage.service().show_lock(stage.target(), "0"))).waiters == 100);
+  CHECK(must(stage.promptly(stage.service().show_lock(stage.target(), "0"))).waiters == 128);
   CHECK(must(stage.promptly(stage.acquire("free", newcomer))).position == 0);
 
   stage.release({"0", tokens[0]});

@@ -160,7 +160,10 @@ TEST_CASE("a stalled watch catches up beyond the buffer, and then follows again"
   const auto stalled = stage.watch(n1, {"", "now", {}, true}),
              prompt = stage.watch(n1, {"", "now"});
   const std::string key(4000, 'k');  // a shard buffers 16 of its events
-  for (int i = 0; i < 60; ++i) stage.put(key, "v");
+  for (int i = 0; i < 60; ++i) {
+    stage.put(key, "v");
+    stage.pass(200ms);  // for the flushes of the simulator's small memtables
+  }
   stalled->stalled = false;
   stage.pass(1s);
   stage.put(key, "v");

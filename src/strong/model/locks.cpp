@@ -2,7 +2,7 @@
 
 #include "strong/model/encoding.hpp"
 
-#include <iterator>
+#include <algorithm>
 #include <utility>
 
 namespace ouro::strong {
@@ -14,7 +14,8 @@ std::size_t memory_of_place(const PlaceRow& place) { return 384 + 3 * place.lock
 
 void LockTable::restore(Revision token, PlaceRow place) {
   memory_ += memory_of_place(place);
-  queues_[place.lock].insert(token);
+  std::vector<Revision>& queue = queues_[place.lock];
+  queue.insert(std::ranges::lower_bound(queue, token), token);
   by_lease_[place.lease].emplace(place.lock, token);
   places_.emplace(token, std::move(place));
 }
@@ -34,8 +35,8 @@ std::optional<Revision> LockTable::token_of(Revision lease, std::string_view loc
 
 LockGrant LockTable::grant_of(Revision token) const {
   const PlaceRow& found = places_.at(token);
-  const std::set<Revision>& queue = queues_.at(found.lock);
-  const auto position = std::distance(queue.begin(), queue.find(token));
+  const std::vector<Revision>& queue = queues_.at(found.lock);
+  const auto position = std::ranges::lower_bound(queue, token) - queue.begin();
   return {found.lease, token, static_cast<std::uint64_t>(position)};
 }
 
@@ -83,9 +84,9 @@ void LockTable::remove(Revision token, RowChanges& changes, std::vector<Revision
   changes.push_back(delete_row(row_key(RowKind::place, token)));
   affected.push_back(token);
 
-  std::set<Revision>& queue = queues_.at(removed.lock);
+  std::vector<Revision>& queue = queues_.at(removed.lock);
   const bool was_holder = *queue.begin() == token;
-  queue.erase(token);
+  queue.erase(std::ranges::lower_bound(queue, token));
   if (queue.empty())
     queues_.erase(removed.lock);
   else if (was_holder)

@@ -7,7 +7,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,11 +18,11 @@ namespace ouro::strong {
 /// appends the row changes that the caller must log.
 class LockTable {
  public:
-  using Queues = std::map<std::string, std::set<Revision>, std::less<>>;
+  using Queues = std::map<std::string, std::vector<Revision>, std::less<>>;
 
   void restore(Revision token, PlaceRow place);
 
-  /// The tokens of each held lock. The first is the holder's.
+  /// The tokens of each held lock, ascending. The first is the holder's.
   const Queues& queues() const { return queues_; }
   /// Null if there is no such place.
   const PlaceRow* place(Revision token) const;

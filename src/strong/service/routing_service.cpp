@@ -26,6 +26,8 @@ constexpr Duration lock_wait_retry_pause = std::chrono::milliseconds(50);
 /// Without a leader, each waiter pauses this long for every waiter of the loop. Together they then
 /// retry 10,000 times a second at most, which leaves the loop free for the election.
 constexpr Duration lock_retry_spacing = std::chrono::microseconds(100);
+/// Half of a loop's client connections, so that waiters leave room for those who hold the locks.
+constexpr std::size_t loop_lock_waits_max = 2048;
 constexpr std::size_t listed_locks_max = 1000;
 
 /// Counts one request that may wait for a lock, for as long as it lives.
@@ -92,7 +94,7 @@ class RoutingService final : public LoopService {
                         "wait must be 0 to " + std::to_string(lock_wait_seconds_max) + " seconds"};
     // At the limit, a request can still take a lock that is free.
     const bool waits = acquire.wait > Duration::zero();
-    const bool admitted = waits && *lock_waits_ < lock_waits_max;
+    const bool admitted = waits && *lock_waits_ < loop_lock_waits_max;
     std::optional<LockWait> counted;
     if (admitted) counted.emplace(lock_waits_);
     const Instant until = client_.clock().now() + acquire.wait;

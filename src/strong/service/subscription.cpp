@@ -19,10 +19,9 @@ constexpr std::size_t waiting_fetches_max = 65'536;
 constexpr Duration synchronize_interval = std::chrono::milliseconds(2);
 
 /// After events that nobody waits for, a shard's next poll is delayed so that it returns a batch.
-/// Otherwise every loop with an idle watch would add a call to every write.
-constexpr Duration idle_pause_per_shard = std::chrono::milliseconds(2);
+/// A loop then makes at most 250 such calls a second for a bucket, instead of one for each write.
+constexpr Duration idle_pause_per_shard = std::chrono::milliseconds(4);
 constexpr Duration idle_pause_min = std::chrono::milliseconds(10);
-constexpr Duration idle_pause_max = std::chrono::milliseconds(100);
 /// A batch of this size is worth its call, and more events may be waiting.
 constexpr std::size_t full_batch_bytes = std::size_t{64} << 10;
 
@@ -182,8 +181,7 @@ Duration Subscription::received(std::uint32_t shard, Events events) {
   for (const EventGroup& group : events.groups) bytes += memory_of(group);
   const bool awaited = fanout_.append(shard, std::move(events));
   if (awaited || bytes == 0 || bytes >= full_batch_bytes) return {};
-  return std::clamp<Duration>(idle_pause_per_shard * route_.layout.shards, idle_pause_min,
-                              idle_pause_max);
+  return std::max<Duration>(idle_pause_per_shard * route_.layout.shards, idle_pause_min);
 }
 
 void Subscription::hurry(std::uint32_t shard) {

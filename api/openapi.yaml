@@ -1031,7 +1031,13 @@ paths:
         "503": { description: "The check failed; the body gives the reasons.", content: *checks }
         4XX: { $ref: "#/components/responses/Problem" }
   /readyz:
-    get: { <<: *health, operationId: get_readyz, summary: Readiness probe }
+    get:
+      <<: *health
+      operationId: get_readyz
+      summary: Readiness probe
+      parameters:
+        - { name: verbose, in: query, allowEmptyValue: true, schema: { type: string }, description: Include the result of every check. }
+        - { name: quorum, in: query, allowEmptyValue: true, schema: { type: string }, description: "Also fail if the node reaches fewer than half of the members that hold data. For load balancers." }
   /startupz:
     get: { <<: *health, operationId: get_startupz, summary: Startup probe }
   /ui/:

@@ -101,7 +101,7 @@ FOLDERS = {
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "strong", "monitoring", "backup", "access"),
-    "src/cluster": in_order("swim", "state", "apply", "planning"),
+    "src/cluster": in_order("relay", "swim", "state", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.
 PUBLIC = {"src/kv/coordinator.hpp": "model", "src/kv/request.hpp": "model", "src/kv/journey.hpp": "model"}

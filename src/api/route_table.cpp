@@ -140,7 +140,7 @@ constexpr std::array table{
 
     Route{get, "/metrics", allow::cluster(Verb::metrics), get_metrics},
     Route{get, "/livez", allow::anyone, get_livez, "verbose"},
-    Route{get, "/readyz", allow::anyone, get_readyz, "verbose"},
+    Route{get, "/readyz", allow::anyone, get_readyz, "verbose quorum"},
     Route{get, "/startupz", allow::anyone, get_startupz, "verbose"},
     Route{get, "/v1/overview", monitors, get_overview},
     Route{get, "/v1/events", monitors, get_events, "topics"},

@@ -1,6 +1,11 @@
 cluster_units = {
   'cluster_view': files(
+    'connectivity.cpp',
     'liveness.cpp',
+    'relay/relay_peers.cpp',
+    'relay/relay_wire.cpp',
+    'relay/relay_world.cpp',
+    'relay/route_table.cpp',
     'state/access_rules.cpp',
     'state/arc_lists.cpp',
     'state/boot_numbers.cpp',

@@ -70,7 +70,7 @@ Control::Control(Parts parts, std::function<void(Error)> failed)
 Control::~Control() = default;
 
 IdentityMonitor::Parts Control::monitor_parts() {
-  return {parts_.world.control(),
+  return {parts_.world.direct().control(),
           metadata_,
           fence_,
           parts_.config,
@@ -113,7 +113,7 @@ Task<Status> Control::begin(const bool& closing) {
   std::vector<PeerAddress> known;
   for (const cluster::Contact& contact : *contacts)
     known.push_back({contact.node, contact.host, contact.port});
-  if (const auto state = metadata_.state()) adopt_founding(state->founding_id);
+  if (const auto state = metadata_.state()) adopt(*state);
   keys_.distribute();
   loop.peers().serve(*this);
   if (auto reason = co_await monitor_.check_at_start(known)) {
@@ -167,6 +167,11 @@ Task<Status> Control::wait_for_view(const bool& closing) {
   if (!metadata_.view())
     co_return Error{ErrorCode::closed, "the node shut down before it joined the cluster"};
   co_return Status();
+}
+
+void Control::adopt(const cluster::State& state) {
+  adopt_founding(state.founding_id);
+  parts_.world.set_feature_level(state.feature_level);
 }
 
 void Control::adopt_founding(std::uint64_t founding) {
@@ -313,7 +318,7 @@ void Control::remember_looks() {
 void Control::state_changed() {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
-  adopt_founding(state->founding_id);
+  adopt(*state);
   std::vector<NodeId> members;
   for (const auto& [id, member] : state->members) members.push_back(id);
   liveness_.set_members(std::move(members));
@@ -461,7 +466,7 @@ void Control::meet(PeerAddress met) {
   const cluster::Member* const known = state ? member(*state, met.node) : nullptr;
   if (known == nullptr || met.node == parts_.identity.node) return;
   const PeerAddress before{met.node, known->host, known->peer_port};
-  Loop& loop = parts_.world.control();
+  Loop& loop = parts_.world.direct().control();
   if (same_place(before, met)) {
     if (moved_.erase(met.node) > 0) set_addresses();
     return;
@@ -477,7 +482,7 @@ bool Control::forget_moved() {
   const Instant now = parts_.world.control().clock().now();
   return std::erase_if(moved_, [&](const auto& entry) {
            return now - entry.second.since >= moving_time &&
-                  !parts_.world.control().peers().reachable(entry.first);
+                  !parts_.world.direct().control().peers().reachable(entry.first);
          }) > 0;
 }
 

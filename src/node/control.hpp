@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/liveness.hpp"
+#include "cluster/relay/relay_world.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
 #include "cluster/state/identity.hpp"
@@ -30,7 +31,7 @@ namespace ouro::node {
 class Control final : private PeerHandler {
  public:
   struct Parts {
-    World& world;
+    cluster::RelayWorld& world;
     Storage& storage;
     const kv::HintReader& hints;
     const NodeConfig& config;
@@ -83,6 +84,7 @@ class Control final : private PeerHandler {
   Result<std::optional<cluster::State>> founding_state() const;
   IdentityMonitor::Parts monitor_parts();
   Task<Status> wait_for_view(const bool& closing);
+  void adopt(const cluster::State& state);
   void adopt_founding(std::uint64_t founding);
   Task<void> announce_founding();
   void member_found(const PeerReport& report);

@@ -2,6 +2,7 @@
 
 #include "api/http/text.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "cluster/relay/relay_world.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
 #include "kv/flow/value_throttle.hpp"
@@ -60,7 +61,7 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
-        supervisor_(world.control(), storage_, config_),
+        supervisor_(world_.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
   }
@@ -91,14 +92,9 @@ class Node::Impl {
 
   Task<Status> reload_keys() { return supervisor_.reload_keys(); }
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
-  bool is_retired() const { return readiness_.was_told(world_.control().clock().now()); }
+  bool is_retired() { return readiness_.was_told(world_.control().clock().now()); }
 
-  Task<void> interrupt_requests() {
-    for (const auto& shard : shards_) {
-      Task<void> interrupted = on_executor(shard->loop.executor(), shard->interrupt_requests());
-      co_await std::move(interrupted);
-    }
-  }
+  Task<void> interrupt_requests() { return on_shards(&Shard::interrupt_requests); }
 
   Task<void> close() { return on_executor(world_.control().executor(), close_here()); }
 
@@ -115,6 +111,14 @@ class Node::Impl {
   }
 
  private:
+  /// Runs `step` of each shard on the shard's loop, one after another.
+  Task<void> on_shards(Task<void> (Shard::*step)()) {
+    for (const auto& shard : shards_) {
+      Task<void> done = on_executor(shard->loop.executor(), (*shard.*step)());
+      co_await std::move(done);
+    }
+  }
+
   Task<void> live() {
     supervisor_.start();
     Status begun = co_await begin();
@@ -143,6 +147,7 @@ class Node::Impl {
     identity_ = *identity;
     const Status listening = co_await world_.start_peers(peer_identity_of(*identity_));
     if (!listening) co_return listening.error();
+    co_await world_.start(identity_->node);
 
     const auto failed = [this](Error why) {
       if (failed_ && !closing_) failed_(std::move(why));
@@ -175,16 +180,10 @@ class Node::Impl {
                           closing_};
     const Status loaded = supervisor_.load(node, reader_.rebuilding(), identity_->instance);
     if (!loaded) co_return loaded;
-    for (const auto& shard : shards_) {
-      Task<void> opened = on_executor(shard->loop.executor(), shard->serve_repaired());
-      co_await std::move(opened);
-    }
+    co_await on_shards(&Shard::serve_repaired);
     const Status whole = co_await kv::refill_after_repair(std::move(node));
     if (!whole) co_return whole.error();
-    for (const auto& shard : shards_) {
-      Task<void> started = on_executor(shard->loop.executor(), shard->start());
-      co_await std::move(started);
-    }
+    co_await on_shards(&Shard::start);
     control_->serve(*transfer_homes_);
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
@@ -340,11 +339,12 @@ class Node::Impl {
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
+    all.routes = [this] { return world_.lasting_routes(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
   }
 
-  SelfSigns self_signs() const {
+  SelfSigns self_signs() {
     const raft::GroupStatus group = control_->metadata().group().status();
     SelfSigns signs;
     if (group.stopped) signs.metadata_stopped = group.problem;
@@ -410,13 +410,11 @@ class Node::Impl {
     if (control_) co_await control_->close();
     if (access_) co_await access_->close();
     if (strong_) co_await strong_->close();
-    for (const auto& shard : shards_) {
-      Task<void> closed = on_executor(shard->loop.executor(), shard->close());
-      co_await std::move(closed);
-    }
+    co_await on_shards(&Shard::close);
+    co_await world_.close();
   }
 
-  World& world_;
+  cluster::RelayWorld world_;
   NodeConfig config_;
   Storage storage_;
   std::function<void(Error)> failed_;

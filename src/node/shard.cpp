@@ -4,6 +4,7 @@
 #include "api/http/access_gate.hpp"
 #include "api/monitoring/documents/hints_json.hpp"
 #include "api/monitoring/documents/requests_json.hpp"
+#include "cluster/connectivity.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "node/clock_monitor.hpp"
@@ -204,6 +205,12 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());
+  guard->close_failures_while([this] { return !has_quorum(); });
+}
+
+bool Shard::has_quorum() const {
+  return cluster::connectivity(*parts_.metadata.view(), parts_.self.node, loop.peers())
+      .has_quorum();
 }
 
 /// What a node needs once.

@@ -168,6 +168,7 @@ class Shard {
   void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                    api::Observatory& observatory);
   void build_for_node(const kv::HintCollaborators& with);
+  bool has_quorum() const;
   Task<void> beat();
   Task<void> settle_regularly();
   Task<void> watch_queue();

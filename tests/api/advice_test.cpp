@@ -47,6 +47,17 @@ TEST_CASE("a node that is short of descriptors or connections is named, with a r
   CHECK(said(situation, "connection_limit").text.starts_with("n2 "));
 }
 
+TEST_CASE("broken links are named with their relay, and counted beyond ten") {
+  Situation situation = healthy();
+  situation.broken_links.push_back({"n1", "n3", "n2"});
+  CHECK(said(situation, "link_broken")
+            .text.starts_with("the link between n1 and n3 is broken, so n2"));
+  CHECK(judge(situation, advise(situation)).status == "degraded");
+  situation.broken_links.resize(12, situation.broken_links.front());
+  CHECK(advise(situation).size() == 11);
+  CHECK(said(situation, "links_unlisted").text.ends_with(": 2"));
+}
+
 TEST_CASE("a change that cannot finish is to be aborted") {
   Situation situation = healthy();
   situation.change_stuck = true;

@@ -53,4 +53,5 @@ suites += {'node': [
     'keyed_world.cpp',
     'security_workload.cpp',
     'write_pipeline_test.cpp',
+    'broken_link_test.cpp',
   ), [sim_cluster, campaign, json]]}

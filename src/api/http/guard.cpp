@@ -21,12 +21,24 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
   const bool large = head.chunked || head.content_length > large_body;
   if (admission.refusal.status == 0 && large && is_for_data(head.target) && !door_.open())
     admission.refusal = turn_away();
+  close_if_cut_off(admission.refusal);
   return admission;
 }
 
 Task<HttpResponse> Guard::answer(HttpRequest& request) {
-  if (!is_for_data(request.head.target)) return behind_.answer(request);
+  if (!is_for_data(request.head.target)) return unguarded(behind_.answer(request));
   return door_.open() ? inside(request) : wait_outside(request);
+}
+
+Task<HttpResponse> Guard::unguarded(Task<HttpResponse> answer) {
+  HttpResponse response = co_await std::move(answer);
+  close_if_cut_off(response);
+  co_return response;
+}
+
+void Guard::close_if_cut_off(HttpResponse& response) const {
+  const bool unavailable = response.status == 503 || response.status == 504;
+  if (unavailable && cut_off_ && cut_off_()) response.close = true;
 }
 
 Task<HttpResponse> Guard::wait_outside(HttpRequest& request) {
@@ -47,6 +59,7 @@ HttpResponse Guard::turn_away() {
 Task<HttpResponse> Guard::inside(HttpRequest& request) {
   const kv::Door::Visit visit(door_);
   HttpResponse response = co_await behind_.answer(request);
+  close_if_cut_off(response);
   if (!lacks_memory(request, response)) co_return response;
   co_return co_await repeat_read(request, std::move(response));
 }

@@ -8,7 +8,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string_view>
+#include <utility>
 
 namespace ouro::api {
 
@@ -31,6 +33,10 @@ class Guard final : public HttpHandler {
   Guard(HttpHandler& behind, kv::Door& door, Clock& clock, const Unsent* unsent = nullptr)
       : behind_(behind), door_(door), clock_(clock), unsent_(unsent) {}
 
+  /// While `cut_off` is true, a 503 or 504 closes its connection, so that a client behind a load
+  /// balancer retries on another node. `cut_off` must not wait.
+  void close_failures_while(std::function<bool()> cut_off) { cut_off_ = std::move(cut_off); }
+
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
   HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) override {
@@ -40,6 +46,8 @@ class Guard final : public HttpHandler {
  private:
   Task<HttpResponse> inside(HttpRequest& request);
   Task<HttpResponse> wait_outside(HttpRequest& request);
+  Task<HttpResponse> unguarded(Task<HttpResponse> answer);
+  void close_if_cut_off(HttpResponse& response) const;
   HttpResponse turn_away();
   bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;
   Task<HttpResponse> repeat_read(HttpRequest& request, HttpResponse rejection);
@@ -48,6 +56,7 @@ class Guard final : public HttpHandler {
   kv::Door& door_;
   Clock& clock_;
   const Unsent* unsent_;
+  std::function<bool()> cut_off_;
   kv::Turns repeats_{clock_, 2, 4096};  // two at a time, because each loads a large value
 };
 

@@ -45,6 +45,8 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.sample(number(arcs.unavailable), {{"state", "unavailable"}});
   out.gauge("ouro_ring_epoch", "Cluster metadata epoch that this node has applied.");
   out.sample(number(view->epoch()));
+  out.gauge("ouro_peers_relayed", "Members that this node reaches only through another member.");
+  out.sample(number(instruments.routes().size()));
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

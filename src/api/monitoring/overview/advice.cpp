@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 #include <set>
+#include <span>
 
 namespace ouro::api {
 namespace {
@@ -17,6 +18,7 @@ constexpr Duration hint_old = 1h;
 constexpr Duration clock_off = 500ms;
 constexpr double disk_low = 0.15, disk_nearly_full = 0.05;
 constexpr double load_high = 1.25, load_low = 0.75;
+constexpr std::size_t broken_links_listed = 10;
 
 /// "4 s", "12 min", "3 h", "2 days"
 std::string words(Duration time) {
@@ -48,6 +50,7 @@ class Rules {
     metadata();
     buckets();
     change();
+    links();
     for (const NodeSituation& node : now_.nodes) {
       presence(node);
       storage(node);
@@ -123,6 +126,20 @@ class Rules {
                       "or abort the change",
                       node),
           "ouro cluster status");
+  }
+
+  void links() {
+    const std::size_t listed = std::min(now_.broken_links.size(), broken_links_listed);
+    for (const BrokenLink& link : std::span(now_.broken_links).first(listed))
+      say(Severity::warning, "link_broken",
+          fmt::format("the link between {} and {} is broken, so {} relays their requests: check "
+                      "the firewall, routes and certificates for the peer port, in both directions",
+                      link.first, link.second, link.via),
+          "ouro cluster status");
+    if (now_.broken_links.size() > listed)
+      say(Severity::warning, "links_unlisted",
+          fmt::format("further broken links: {}", now_.broken_links.size() - listed),
+          "ouro api GET /v1/overview");
   }
 
   void faults(const NodeSituation& node) {

@@ -50,6 +50,13 @@ struct NodeSituation {
   Limits limits{};
 };
 
+/// Two live members that cannot connect in at least one direction. All by name.
+struct BrokenLink {
+  std::string first;
+  std::string second;
+  std::string via;  ///< A member that relays between them.
+};
+
 struct Situation {
   std::vector<NodeSituation> nodes;
   ArcHealth arcs;
@@ -65,6 +72,7 @@ struct Situation {
   std::vector<std::string> change_waits_for{};  ///< Nodes that are to receive arcs and are down.
   cluster::UnmetQuorums oversized_quorums{};    ///< Larger than the number of replicas.
   cluster::UnmetQuorums unreachable_quorums{};  ///< Larger than the number that are up.
+  std::vector<BrokenLink> broken_links{};       ///< Each pair once.
 };
 
 /// The most urgent first.

@@ -80,6 +80,8 @@ class Overview {
     now_.oversized_quorums = cluster::oversized_quorums(state, cluster::owner_count(state.table));
     now_.unreachable_quorums = cluster::unreachable_quorums(state, up);
     if (state.change) look_at_change();
+    for (const auto& [ends, via] : relays_)
+      now_.broken_links.push_back({ends.first, ends.second, via});
 
     const std::vector<Advice> advice = advise(now_);
     const Verdict verdict = judge(now_, advice);
@@ -95,6 +97,7 @@ class Overview {
                             {"quorum", now_.arcs.quorum},
                             {"unavailable", now_.arcs.unavailable}}},
                           {"nodes", std::move(nodes)},
+                          {"broken_links", broken_links()},
                           {"hints", hints()},
                           {"transfers", transfers()},
                           {"advice", advice_entries(advice)}});
@@ -199,6 +202,21 @@ class Overview {
       situation.disk_free = number_at(vitals, "disk", "free") / total;
     transferred_ += static_cast<std::uint64_t>(number_at(vitals, "transfers", "bytes"));
     if (const auto hints = vitals.find("hints"); hints != vitals.end()) add_hints(*hints);
+    if (const auto peers = vitals.find("relayed"); peers != vitals.end() && peers->is_array())
+      for (const Json& peer : *peers) add_relayed(situation.name, peer);
+  }
+
+  // Both ends may report a link.
+  void add_relayed(const std::string& reporter, const Json& peer) {
+    const std::string node = text_at(peer, "node");
+    if (!node.empty()) relays_.emplace(std::minmax(reporter, node), text_at(peer, "via"));
+  }
+
+  Json broken_links() const {
+    Json links = Json::array();
+    for (const BrokenLink& link : now_.broken_links)
+      links.push_back({{"nodes", Json::array({link.first, link.second})}, {"via", link.via}});
+    return links;
   }
 
   void add_hints(const Json& hints) {
@@ -265,6 +283,7 @@ class Overview {
   std::uint64_t hint_bytes_ = 0;
   std::uint64_t transferred_ = 0;
   std::map<std::string, HintTarget> targets_;
+  std::map<std::pair<std::string, std::string>, std::string> relays_;  // by the ends of a link
 };
 
 }  // namespace

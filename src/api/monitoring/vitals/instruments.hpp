@@ -5,6 +5,7 @@
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
+#include "cluster/relay/route.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
@@ -45,6 +46,10 @@ struct Instruments {
   std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
+  /// Around this node's broken links. Any thread.
+  std::function<std::vector<cluster::Route>()> routes = [] {
+    return std::vector<cluster::Route>();
+  };
 };
 
 }  // namespace ouro::api

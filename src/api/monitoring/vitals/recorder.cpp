@@ -17,6 +17,17 @@ constexpr std::uint64_t minute = 60;
 constexpr std::size_t minutes = 10;
 constexpr unsigned full = 1000;
 
+std::vector<RelayedPeer> relayed_peers(const Instruments& instruments) {
+  const std::shared_ptr<const cluster::View> view = instruments.metadata.view();
+  std::vector<RelayedPeer> peers;
+  for (const cluster::Route& route : instruments.routes()) {
+    const cluster::Node* const target = view->node(route.target);
+    const cluster::Node* const via = view->node(route.via);
+    if (target != nullptr && via != nullptr) peers.push_back({target->name, via->name});
+  }
+  return peers;
+}
+
 }  // namespace
 
 Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents)
@@ -52,6 +63,7 @@ Task<void> Recorder::tick() {
   vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
   for (NodeFault& fault : tls_faults(vitals_.resources.tls, vitals_.now))
     vitals_.faults.push_back(std::move(fault));
+  vitals_.relayed = relayed_peers(instruments_);
   look_at_storage();
   note_dropped_hints();
   add_row();

@@ -26,6 +26,12 @@ struct HintsOwed {
   std::map<std::string, Target> targets;  ///< By name.
 };
 
+/// A member that this node reaches only through another. Both by name.
+struct RelayedPeer {
+  std::string node;
+  std::string via;
+};
+
 /// Of the last seconds.
 struct Vitals {
   std::string version;
@@ -40,6 +46,7 @@ struct Vitals {
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
   std::vector<NodeFault> faults;
+  std::vector<RelayedPeer> relayed;
   StorageReport storage;  ///< Causes and remedies.
   Row row;                ///< The same for the history and its charts.
 };

@@ -47,6 +47,13 @@ Json faults_entry(const Vitals& vitals) {
   return faults;
 }
 
+Json relayed_entry(const Vitals& vitals) {
+  Json peers = Json::array();
+  for (const RelayedPeer& peer : vitals.relayed)
+    peers.push_back({{"node", peer.node}, {"via", peer.via}});
+  return peers;
+}
+
 Json limits_entry(const Resources& has) {
   return {{"open_files", has.open_files},
           {"open_files_max", has.open_files_max},
@@ -96,6 +103,7 @@ std::string vitals_json(const Vitals& vitals) {
                         {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
                         {"storage_problem", vitals.storage_problem},
                         {"faults", faults_entry(vitals)},
+                        {"relayed", relayed_entry(vitals)},
                         {"storage_remedy", vitals.storage.writes.remedy},
                         {"loop_lag_us", short_number(vitals.loop_lag_us)},
                         {"row", std::move(row)}});

@@ -5,7 +5,10 @@
 #include "api/monitoring/events/event_stream.hpp"
 #include "api/monitoring/overview/lookout.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "cluster/connectivity.hpp"
 #include "runtime/coroutine.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
@@ -18,6 +21,18 @@ std::string parameter(const Call& call, std::string_view name) {
   for (const auto& [key, value] : call.query)
     if (key == name) return value;
   return {};
+}
+
+bool has_flag(const Call& call, std::string_view name) {
+  return std::ranges::any_of(call.query, [name](const auto& entry) { return entry.first == name; });
+}
+
+HealthCheck quorum_check(const Services& services) {
+  const cluster::Connectivity reach =
+      cluster::connectivity(*services.metadata.view(), services.self, services.peers);
+  if (reach.has_quorum()) return {"quorum", ""};
+  return {"quorum", fmt::format("the node reaches only {} of the {} members that hold data",
+                                reach.reached, reach.members)};
 }
 
 /// The topics in a list with commas, as bits; all if it is empty, 0 if one is unknown.
@@ -49,7 +64,7 @@ HttpResponse probed(const Call& call, std::string_view word,
   const bool well = is_well(checks);
   const unsigned status = well ? 200 : 503;
   HttpResponse response;
-  if (!call.query.empty()) {
+  if (has_flag(call, "verbose")) {
     response = new_response(status, call.asked);
     response.set("Content-Type", "text/plain; charset=utf-8");
     set_body(response, call.asked, SharedBytes(health_text(checks)));
@@ -77,7 +92,9 @@ HttpResponse get_readyz(const Call& call) {
   if (call.services.unready)
     for (const std::string& reason : call.services.unready())
       signs.retreat += (signs.retreat.empty() ? "" : "; ") + reason;
-  return probed(call, "ready", readiness_checks(signs));
+  std::vector<HealthCheck> checks = readiness_checks(signs);
+  if (has_flag(call, "quorum")) checks.push_back(quorum_check(call.services));
+  return probed(call, "ready", checks);
 }
 
 // Whoever gets an answer at all finds a node that has started.

@@ -1,0 +1,15 @@
+#include "cluster/connectivity.hpp"
+
+namespace ouro::cluster {
+
+Connectivity connectivity(const View& view, NodeId self, const Peers& peers) {
+  Connectivity counts;
+  for (const Node& node : view.nodes()) {
+    if (!view.may_hold(node)) continue;
+    ++counts.members;
+    if (node.id == self || peers.reachable(node.id)) ++counts.reached;
+  }
+  return counts;
+}
+
+}  // namespace ouro::cluster

@@ -1,0 +1,24 @@
+// How much of the cluster a node reaches.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "cluster/state/view.hpp"
+#include "runtime/peers.hpp"
+
+#include <cstddef>
+
+namespace ouro::cluster {
+
+/// Counts the members that hold data, including the node itself if it does.
+struct Connectivity {
+  std::size_t reached = 0;
+  std::size_t members = 0;
+
+  /// Exactly half is enough: then no other part of the cluster is larger, so clients would gain
+  /// nothing by leaving this node.
+  bool has_quorum() const { return 2 * reached >= members; }
+};
+
+Connectivity connectivity(const View& view, NodeId self, const Peers& peers);
+
+}  // namespace ouro::cluster

@@ -1,0 +1,194 @@
+#include "cluster/relay/relay_peers.hpp"
+
+#include "runtime/coroutine.hpp"
+#include "runtime/frame.hpp"
+#include "runtime/not_served.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+
+namespace ouro::cluster {
+namespace {
+
+constexpr Duration link_check_interval = std::chrono::milliseconds(200);
+/// Covers four hops between continents, with a retransmission.
+constexpr Duration route_probe_timeout = std::chrono::seconds(3);
+
+Message echo_message() { return {kind_of(RelayKind::echo), {}, {}}; }
+
+Message relay_failure(const Error& error) {
+  return {kind_of(RelayKind::failed), encode_error(error), {}};
+}
+
+Task<Message> reply_at_once(Message reply) { co_return reply; }
+
+RouteTable::Outcome outcome_of_probe(const Result<Message>& reply) {
+  using Outcome = RouteTable::Outcome;
+  if (reply) return reply->kind == kind_of(RelayKind::echo) ? Outcome::answered : Outcome::failed;
+  return reply.error().code == ErrorCode::busy ? Outcome::busy : Outcome::failed;
+}
+
+}  // namespace
+
+RelayPeers::RelayPeers(Parts parts)
+    : direct_(parts.direct.peers()),
+      clock_(parts.direct.clock()),
+      control_(parts.control),
+      enabled_(parts.enabled),
+      timer_(clock_.make_timer()),
+      nursery_(parts.direct.executor(), clock_) {
+  lasting_.publish(std::make_shared<const std::vector<Route>>());
+}
+
+Task<void> RelayPeers::start(NodeId self, std::size_t offset) {
+  self_ = self;
+  routes_ = RouteTable(offset);
+  nursery_.spawn(maintain_routes());
+  co_return;
+}
+
+Task<void> RelayPeers::close() {
+  closing_ = true;
+  timer_->wake();
+  co_await nursery_.close();
+}
+
+void RelayPeers::serve(PeerHandler& handler) {
+  handler_ = &handler;
+  direct_.serve(*this);
+}
+
+void RelayPeers::set_addresses(std::vector<PeerAddress> peers) {
+  std::set<NodeId> members;
+  for (const PeerAddress& peer : peers) members.insert(peer.node);
+  peers_.assign(members.begin(), members.end());
+  admission_.set_members(std::move(members));
+  direct_.set_addresses(std::move(peers));
+}
+
+Task<Result<Message>> RelayPeers::introduce(std::string host, std::uint16_t port, Message request,
+                                            Instant deadline) {
+  return direct_.introduce(std::move(host), port, std::move(request), deadline);
+}
+
+// The table lags behind the links and the list of members by up to link_check_interval.
+std::optional<NodeId> RelayPeers::relay_for(NodeId peer) const {
+  const std::optional<NodeId> via = routes_.relay_for(peer);
+  const bool usable = via && admission_.welcome(peer) && direct_.reachable(*via);
+  return usable ? via : std::nullopt;
+}
+
+bool RelayPeers::reachable(NodeId peer) const {
+  return direct_.reachable(peer) || relay_for(peer).has_value();
+}
+
+// Not a coroutine, like answer(): a direct call must not pay for another frame.
+Task<Result<Message>> RelayPeers::call(NodeId peer, PeerLane lane, Message request,
+                                       Instant deadline) {
+  if (const std::optional<NodeId> via = relay_for(peer); via && !direct_.reachable(peer))
+    return call_through({peer, *via}, lane, std::move(request), deadline);
+  return direct_.call(peer, lane, std::move(request), deadline);
+}
+
+// An error of either hop means the same for the whole call: if a hop certainly did not deliver, the
+// target did not get the request, and if its outcome is unknown, so is the call's.
+Task<Result<Message>> RelayPeers::call_through(Route route, PeerLane lane, Message request,
+                                               Instant deadline) {
+  Message wrapped = wrap(std::move(request), RelayKind::forward, route.target, lane);
+  Result<Message> reply = co_await direct_.call(route.via, lane, std::move(wrapped), deadline);
+  if (reply && reply->kind == kind_of(RelayKind::failed)) co_return decode_error(reply->meta);
+  co_return reply;
+}
+
+Task<Message> RelayPeers::answer(NodeId from, Message request, Instant deadline) {
+  if (is_wrapped(request.kind)) return answer_wrapped(from, std::move(request), deadline);
+  return handler_->answer(from, std::move(request), deadline);
+}
+
+Task<Message> RelayPeers::answer_stranger(const std::string& key, Message request,
+                                          Instant deadline) {
+  if (is_wrapped(request.kind)) return reply_at_once(not_served());
+  return handler_->answer_stranger(key, std::move(request), deadline);
+}
+
+bool RelayPeers::parks(const Message& request) const {
+  if (!is_wrapped(request.kind)) return handler_->parks(request);
+  const std::optional<RelayTrailer> trailer = trailer_of(request);
+  return trailer && trailer->parks;
+}
+
+Task<Message> RelayPeers::answer_wrapped(NodeId from, Message message, Instant deadline) {
+  const std::optional<RelayTrailer> trailer = trailer_of(message);
+  if (from == NodeId{} || !trailer || (trailer->lane == PeerLane::control) != control_ ||
+      trailer->node == self_ || !admission_.welcome(trailer->node))
+    return reply_at_once(not_served());
+  // The sender knows that the feature level allows it. A node that is cut off from the metadata
+  // leader learns of the level in no other way.
+  enabled_.store(true);
+
+  const bool is_forward = message.kind == kind_of(RelayKind::forward);
+  Message request = unwrap(std::move(message), *trailer);
+  if (is_forward && trailer->parks) return forward(from, *trailer, std::move(request), deadline);
+  if (is_forward) return forward_within_budget(from, *trailer, std::move(request), deadline);
+  routes_.suggest({trailer->node, from}, clock_.now());
+  if (request.kind == kind_of(RelayKind::echo)) return reply_at_once(echo_message());
+  return handler_->answer(trailer->node, std::move(request), deadline);
+}
+
+Task<Message> RelayPeers::forward(NodeId origin, RelayTrailer trailer, Message request,
+                                  Instant deadline) {
+  if (!direct_.reachable(trailer.node)) {
+    const Error error{ErrorCode::unreachable, "node " + std::to_string(to_integer(trailer.node)) +
+                                                  " is unreachable, also through node " +
+                                                  std::to_string(to_integer(self_))};
+    co_return relay_failure(error);
+  }
+  Message wrapped = wrap(std::move(request), RelayKind::deliver, origin, trailer.lane);
+  Result<Message> reply =
+      co_await direct_.call(trailer.node, trailer.lane, std::move(wrapped), deadline);
+  if (!reply) co_return relay_failure(reply.error());
+  co_return std::move(*reply);
+}
+
+Task<Message> RelayPeers::forward_within_budget(NodeId origin, RelayTrailer trailer,
+                                                Message request, Instant deadline) {
+  const std::pair key(origin, trailer.lane);
+  const std::size_t size = request.meta.size() + request.attachment_size();
+  Load& load = forwarded_[key];  // stays in the map while it counts a request
+  if (load.requests >= forwarded_max || load.bytes >= forwarded_bytes_max) {
+    const Error error{ErrorCode::busy, "too many requests are being relayed through node " +
+                                           std::to_string(to_integer(self_))};
+    co_return relay_failure(error);
+  }
+  ++load.requests;
+  load.bytes += size;
+  Message reply = co_await forward(origin, trailer, std::move(request), deadline);
+  load.bytes -= size;
+  if (--load.requests == 0) forwarded_.erase(key);
+  co_return reply;
+}
+
+Task<void> RelayPeers::maintain_routes() {
+  while (!closing_) {
+    if (enabled_.load()) {
+      RouteTable::Links links;
+      for (const NodeId peer : peers_)
+        if (peer != self_) (direct_.reachable(peer) ? links.up : links.down).push_back(peer);
+      for (const Route route : routes_.update(links, clock_.now())) nursery_.spawn(probe(route));
+      std::vector<Route> lasting = routes_.lasting(clock_.now());
+      if (lasting != lasting_routes())
+        lasting_.publish(std::make_shared<const std::vector<Route>>(std::move(lasting)));
+    }
+    co_await timer_->wait_until(clock_.now() + link_check_interval);
+  }
+}
+
+Task<void> RelayPeers::probe(Route route) {
+  const PeerLane lane = control_ ? PeerLane::control : PeerLane::foreground;
+  const Instant deadline = clock_.now() + route_probe_timeout;
+  const Result<Message> reply = co_await call_through(route, lane, echo_message(), deadline);
+  routes_.probed(route, outcome_of_probe(reply), clock_.now());
+}
+
+}  // namespace ouro::cluster

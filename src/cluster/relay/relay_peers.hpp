@@ -1,0 +1,97 @@
+// Peers that reach a member through another one while the direct link is down.
+#pragma once
+
+#include "base/published.hpp"
+#include "cluster/relay/relay_wire.hpp"
+#include "cluster/relay/route_table.hpp"
+#include "runtime/hello.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cluster {
+
+/// Decorates the peers of one loop, and the handler that they serve, with all three roles: origin,
+/// relay and target. A relay uses only its direct links, so a call is forwarded at most once.
+/// Errors keep the meaning that Peers::call() gives them. For use on that loop only, except
+/// lasting_routes().
+class RelayPeers final : public Peers, private PeerHandler {
+ public:
+  /// What one origin may have in progress through this loop on one lane; more is rejected as busy.
+  /// Half of what the transport reads from a connection, so that the origin's requests for this
+  /// node itself still get through. Requests that park count against the transport's own budget.
+  static constexpr std::size_t forwarded_max = 512;
+  static constexpr std::size_t forwarded_bytes_max = std::size_t{32} << 20;
+
+  struct Parts {
+    Loop& direct;
+    bool control = false;        ///< `direct` is the control loop.
+    std::atomic<bool>& enabled;  ///< Every member understands relayed calls.
+  };
+  explicit RelayPeers(Parts parts);
+
+  /// Starts to look for routes. `offset`: see RouteTable.
+  Task<void> start(NodeId self, std::size_t offset);
+  /// Waits for the probes in flight, 3 s at most.
+  Task<void> close();
+
+  /// Any thread.
+  std::vector<Route> lasting_routes() const { return *lasting_.read(); }
+
+  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
+                             Instant deadline) override;
+  Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
+                                  Instant deadline) override;
+  /// Directly or through a relay.
+  bool reachable(NodeId peer) const override;
+  bool was_lost(NodeId peer) const override { return direct_.was_lost(peer); }
+  void serve(PeerHandler& handler) override;
+  void set_addresses(std::vector<PeerAddress> peers) override;
+  std::string own_key() const override { return direct_.own_key(); }
+  void set_keys(const PeerKeys& keys) override { direct_.set_keys(keys); }
+
+ private:
+  struct Load {
+    std::size_t requests = 0;
+    std::size_t bytes = 0;
+  };
+
+  Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  bool parks(const Message& request) const override;
+  Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline) override;
+  void turned_away(const PeerIdentity& caller) override { handler_->turned_away(caller); }
+
+  std::optional<NodeId> relay_for(NodeId peer) const;
+  Task<Result<Message>> call_through(Route route, PeerLane lane, Message request, Instant deadline);
+  Task<Message> answer_wrapped(NodeId from, Message message, Instant deadline);
+  Task<Message> forward(NodeId origin, RelayTrailer trailer, Message request, Instant deadline);
+  Task<Message> forward_within_budget(NodeId origin, RelayTrailer trailer, Message request,
+                                      Instant deadline);
+  Task<void> maintain_routes();
+  Task<void> probe(Route route);
+
+  Peers& direct_;
+  Clock& clock_;
+  const bool control_;
+  std::atomic<bool>& enabled_;
+  PeerHandler* handler_ = nullptr;
+  NodeId self_{};
+  std::vector<NodeId> peers_;  // sorted; may include this node
+  Admission admission_;        // of origins, by the transport's rule
+  RouteTable routes_{0};
+  std::map<std::pair<NodeId, PeerLane>, Load> forwarded_;  // by origin; no empty loads
+  Published<std::vector<Route>> lasting_;
+  std::unique_ptr<Timer> timer_;
+  bool closing_ = false;
+  Nursery nursery_;  // last: its tasks use the members above
+};
+
+}  // namespace ouro::cluster

@@ -1,0 +1,74 @@
+#include "cluster/relay/relay_world.hpp"
+
+#include "base/check.hpp"
+#include "cluster/relay/relay_peers.hpp"
+#include "runtime/reply.hpp"
+
+#include <utility>
+
+namespace ouro::cluster {
+namespace {
+
+constexpr std::uint32_t relay_feature_level = 3;
+
+}  // namespace
+
+class RelayWorld::RelayLoop final : public Loop {
+ public:
+  explicit RelayLoop(RelayPeers::Parts parts) : direct_(parts.direct), peers_(parts) {}
+
+  asio::any_io_executor executor() override { return direct_.executor(); }
+  Clock& clock() override { return direct_.clock(); }
+  RelayPeers& peers() override { return peers_; }
+  Random& random() override { return direct_.random(); }
+
+ private:
+  Loop& direct_;
+  RelayPeers peers_;
+};
+
+RelayWorld::RelayWorld(World& direct) : direct_(direct) {
+  for (std::size_t i = 0; i < direct.loop_count(); ++i)
+    loops_.push_back(
+        std::make_unique<RelayLoop>(RelayPeers::Parts{direct.loop(i), false, enabled_}));
+  loops_.push_back(
+      std::make_unique<RelayLoop>(RelayPeers::Parts{direct.control(), true, enabled_}));
+}
+
+RelayWorld::~RelayWorld() = default;
+
+Task<void> RelayWorld::start(NodeId self) {
+  std::size_t offset = to_integer(self);
+  for (const auto& loop : loops_) {
+    Task<void> started = on_executor(loop->executor(), loop->peers().start(self, offset++));
+    co_await std::move(started);
+  }
+}
+
+Task<void> RelayWorld::close() {
+  for (const auto& loop : loops_) {
+    Task<void> closed = on_executor(loop->executor(), loop->peers().close());
+    co_await std::move(closed);
+  }
+}
+
+void RelayWorld::set_feature_level(std::uint32_t level) {
+  if (level >= relay_feature_level) enabled_.store(true);
+}
+
+std::vector<Route> RelayWorld::lasting_routes() const {
+  return loops_.back()->peers().lasting_routes();
+}
+
+Loop& RelayWorld::loop(std::size_t index) {
+  check(index + 1 < loops_.size());
+  return *loops_[index];
+}
+
+Loop& RelayWorld::control() { return *loops_.back(); }
+
+Task<Status> RelayWorld::start_peers(PeerIdentity identity) {
+  return direct_.start_peers(identity);
+}
+
+}  // namespace ouro::cluster

@@ -1,0 +1,53 @@
+// A world whose loops route around broken links.
+#pragma once
+
+#include "cluster/relay/route.hpp"
+#include "runtime/world.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::cluster {
+
+/// Decorates a world, which outlives it, so that the peers of every loop are RelayPeers.
+class RelayWorld final : public World {
+ public:
+  explicit RelayWorld(World& direct);
+  ~RelayWorld() override;
+  RelayWorld(const RelayWorld&) = delete;
+  RelayWorld& operator=(const RelayWorld&) = delete;
+
+  /// Starts to look for routes. Once, on any loop, before the first Peers::serve().
+  Task<void> start(NodeId self);
+  /// On any loop.
+  Task<void> close();
+
+  /// No call is relayed before the cluster has reached feature level 3. Any thread.
+  void set_feature_level(std::uint32_t level);
+  /// The control loop's routes around links that stay broken, sorted by target. Any thread.
+  std::vector<Route> lasting_routes() const;
+  /// For code that checks addresses. It must not call serve() or set_addresses() there.
+  World& direct() { return direct_; }
+
+  FileSystem& files() override { return direct_.files(); }
+  std::size_t loop_count() const override { return direct_.loop_count(); }
+  Loop& loop(std::size_t index) override;
+  Loop& control() override;
+  Task<Status> start_peers(PeerIdentity identity) override;
+  std::unique_ptr<Lane> make_lane(const std::string& name) override {
+    return direct_.make_lane(name);
+  }
+
+ private:
+  class RelayLoop;
+
+  World& direct_;
+  std::atomic<bool> enabled_ = false;
+  std::vector<std::unique_ptr<RelayLoop>> loops_;  // the data loops, then the control loop
+};
+
+}  // namespace ouro::cluster

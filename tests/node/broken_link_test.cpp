@@ -104,6 +104,17 @@ TEST_CASE("every kind of request succeeds on every node while one link is broken
   }
 }
 
+TEST_CASE("requests succeed around a broken link between distant nodes", "[links]") {
+  Linked linked;
+  linked.create_buckets();
+  linked.cluster.network().set_quality({.least = 150ms, .most = 152ms});
+  linked.pass(10s);
+  linked.cluster.network().partition({n1}, {n3});
+  linked.pass(10s);
+  for (const NodeId at : {n1, n2, n3}) linked.use_everything(at);
+  CHECK(linked.overview(n2)["broken_links"].size() == 1);
+}
+
 TEST_CASE("a node that reaches only one of six others serves, and stays alive for all", "[links]") {
   Linked linked(7);
   linked.create_buckets();

@@ -192,6 +192,7 @@ TEST_CASE("a bucket that will be read from one replica has everything on all of 
 /// A bucket with one key, which only nodes that stand in for its replicas keep.
 struct Hinted : Cluster {
   Hinted() : Cluster(5) {
+    world.scheduler().run_for(1s);  // a fallback that is an epoch behind takes no hints
     const auto view = world.node(n1).metadata().view();
     const ring::Arc arc = view->arc_of(ring::token_of(view->hash_seed(), "test", "k1"));
     const auto list = view->replicas(arc, 3).writes;

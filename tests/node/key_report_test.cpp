@@ -161,6 +161,7 @@ TEST_CASE("nodes that keep nothing of a key are not in its report") {
 TEST_CASE("a replica that stands still costs the report of a key no other copy") {
   Reported t;
   t.put(t.owners.front(), "v");
+  t.pass(1s);  // the third replica may get the write after the response
   t.cluster.machine(t.owners.front()).pause(60s);
   const json report = t.report(t.owners.back());
   CAPTURE(report.dump());

@@ -72,8 +72,11 @@ Liveness::Liveness(Loop& loop, Self self, swim::Settings settings)
   publish();
 }
 
-void Liveness::set_members(std::vector<NodeId> nodes) {
+void Liveness::set_members(swim::Zones members) {
+  std::vector<NodeId> nodes;
+  for (const auto& [node, zone] : members) nodes.push_back(node);
   swim_.set_members(std::move(nodes), loop_.clock().now());
+  swim_.set_zones(std::move(members));
   std::erase_if(connected_, [this](NodeId node) { return !swim_.members().find(node); });
   publish();
   timer_->wake();

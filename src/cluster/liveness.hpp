@@ -61,10 +61,10 @@ class Liveness {
   Liveness(Loop& loop, Self self, swim::Settings settings = {});
 
   // Before or after start(), and again whenever it changes:
-  void set_members(std::vector<NodeId> nodes);  ///< With or without this node.
-  void set_applied(Epoch epoch);                ///< The metadata that this node has applied.
-  void set_registered();                        ///< The cluster knows this run as the node's.
-  void set_health(swim::Health health);         ///< What the owner finds wrong with this node.
+  void set_members(swim::Zones members);  ///< Including this node.
+  void set_applied(Epoch epoch);          ///< The metadata that this node has applied.
+  void set_registered();                  ///< The cluster knows this run as the node's.
+  void set_health(swim::Health health);   ///< What the owner finds wrong with this node.
   void on_change(OnChange callback) { on_change_ = std::move(callback); }
 
   void start();

@@ -52,6 +52,7 @@ cluster_units = {
     'swim/suspicion.cpp',
     'swim/swim.cpp',
     'swim/swim_probe.cpp',
+    'swim/zone_round_trips.cpp',
   ),
 }
 

@@ -319,8 +319,8 @@ void Control::state_changed() {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
   adopt(*state);
-  std::vector<NodeId> members;
-  for (const auto& [id, member] : state->members) members.push_back(id);
+  cluster::swim::Zones members;
+  for (const auto& [id, member] : state->members) members.emplace(id, member.zone);
   liveness_.set_members(std::move(members));
   liveness_.set_applied(state->epoch);
   std::erase_if(hearsay_, [&](const auto& entry) {

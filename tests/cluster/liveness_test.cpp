@@ -45,7 +45,9 @@ class Cluster {
       addresses.push_back({peer, "m" + std::to_string(to_integer(peer)), 1});
     loop.peers().serve(*nodes_[id]);
     loop.peers().set_addresses(addresses);
-    liveness(id).set_members(ids);
+    swim::Zones members;
+    for (const NodeId member : ids) members.emplace(member, "");
+    liveness(id).set_members(members);
     liveness(id).start();
   }
   void kill(NodeId id) {
@@ -90,6 +92,29 @@ class Cluster {
 
 constexpr NodeId n1{1}, n2{2}, n3{3};
 constexpr std::uint64_t seeds = 10;
+
+TEST_CASE("a member in a distant zone stops counting as slow when its usual delay returns") {
+  Cluster cluster(3, 1);
+  const auto set_round_trip = [&cluster](Duration time) {
+    const sim::LinkQuality quality{.least = time / 2, .most = time / 2 + 1ms, .slow_permille = 0};
+    for (const NodeId far : {n2, n3}) {
+      cluster.network.set_quality(n1, far, quality);
+      cluster.network.set_quality(far, n1, quality);
+    }
+    cluster.run_for(20s);
+  };
+  cluster.liveness(n1).set_members({{n1, "a"}, {n2, "a"}, {n3, "b"}});
+  set_round_trip(120ms);
+  CHECK_FALSE(cluster.seen(n1, n3).slow);
+  set_round_trip(300ms);
+  CHECK(cluster.seen(n1, n2).slow);
+  CHECK_FALSE(cluster.seen(n1, n3).slow);
+  set_round_trip(450ms);
+  CHECK(cluster.seen(n1, n3).slow);
+  set_round_trip(120ms);
+  CHECK(cluster.seen(n1, n2).slow);
+  CHECK_FALSE(cluster.seen(n1, n3).slow);
+}
 
 TEST_CASE("nodes find each other alive and learn what each says of itself") {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -222,7 +247,7 @@ TEST_CASE("who is no member any more is neither shown nor asked") {
   Cluster cluster(3, 1);
   cluster.run_for(5s);
   const auto before = cluster.liveness(n1).view();
-  cluster.liveness(n1).set_members({n1, n2});
+  cluster.liveness(n1).set_members({{n1, ""}, {n2, ""}});
   CHECK(cluster.liveness(n1).view()->find(n3) == nullptr);
   CHECK(before->find(n3) != nullptr);
   cluster.run_for(10s);

@@ -441,7 +441,8 @@ TEST_CASE("one slow answer means nothing") {
   const Settings settings;
   RoundTrips trips;
   for (const Duration time : {5ms, 6ms, 900ms, 7ms, 5ms}) {
-    trips.add(time, settings);
+    trips.add(time);
+    trips.judge({}, settings);
     CHECK_FALSE(trips.slow());
   }
   CHECK(trips.median() == 6ms);

@@ -13,13 +13,17 @@ namespace ouro::cluster::swim {
 /// entering and leaving have different bounds, so a member between them does not flap.
 class RoundTrips {
  public:
-  void add(Duration time, const Settings& settings);
+  void add(Duration time);
+  /// There are enough samples for the median to mean something.
+  bool settled() const { return count_ >= enough; }
+  /// Renews the verdict. Only the time beyond `usual`, the round trip to the member's zone, counts.
+  void judge(Duration usual, const Settings& settings);
   bool slow() const { return slow_; }
   /// Of the last few; 0 before the first.
   Duration median() const;
   Duration last() const;
   /// A few more samples could change the verdict: whether it is worth probing again soon.
-  bool undecided(const Settings& settings) const;
+  bool undecided(Duration usual, const Settings& settings) const;
 
  private:
   static constexpr std::size_t limit = 5;

@@ -5,6 +5,7 @@
 #include "cluster/swim/members.hpp"
 #include "cluster/swim/rumours.hpp"
 #include "cluster/swim/types.hpp"
+#include "cluster/swim/zone_round_trips.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -50,6 +51,8 @@ class Swim {
 
   /// Who is a member, with or without this node itself. Others are ignored in what is heard.
   void set_members(std::vector<NodeId> nodes, Instant now);
+  /// Including this node's own. Until the first call all members count as in one zone.
+  void set_zones(Zones zones) { zones_.set_zones(std::move(zones), self_); }
   /// What this node says of itself; its version is counted here.
   void set_report(Epoch epoch, std::uint64_t run);
   void set_health(Health health);
@@ -129,7 +132,7 @@ class Swim {
   void refused(NodeId from, const Packet& packet, Instant now);
   void help(NodeId from, const Packet& packet, Instant now);
   void refuse(const Relay& relay, Instant now);
-  void time_answer(Member& member, Duration time);
+  void time_answer(Member& member, Instant sent, Instant now);
   void recheck(NodeId node);
   void adjust_local_health(int by);
   Duration stretched(Duration time) const { return time * (local_health_ + 1); }
@@ -138,6 +141,7 @@ class Swim {
   NodeId self_;
   Random& random_;
   Members members_;
+  ZoneRoundTrips zones_;
   Record own_;
   Health told_health_ = health_good;  // by the owner
   bool superseded_ = false;

@@ -132,7 +132,7 @@ void Swim::answered(NodeId from, const Packet& packet, Instant now) {
   if (const auto probe = std::find_if(probes_.begin(), probes_.end(), matches);
       probe != probes_.end()) {
     const bool direct = from == probe->target;
-    if (direct && probe->timed && member != nullptr) time_answer(*member, now - probe->sent);
+    if (direct && probe->timed && member != nullptr) time_answer(*member, probe->sent, now);
     if (!direct) recheck(probe->target);  // how long does it take itself?
     adjust_local_health(-1);
     probes_.erase(probe);
@@ -140,7 +140,7 @@ void Swim::answered(NodeId from, const Packet& packet, Instant now) {
   }
   if (const auto probe = std::find_if(failed_.begin(), failed_.end(), matches);
       probe != failed_.end() && from == probe->target) {
-    if (probe->timed && member != nullptr) time_answer(*member, now - probe->sent);
+    if (probe->timed && member != nullptr) time_answer(*member, probe->sent, now);
     failed_.erase(probe);
     return;
   }
@@ -193,12 +193,16 @@ void Swim::refuse(const Relay& relay, Instant now) {
   send(relay.asked_by, {PacketKind::nack, relay.their_sequence, relay.target, {}}, now, false);
 }
 
-void Swim::time_answer(Member& member, Duration time) {
+void Swim::time_answer(Member& member, Instant sent, Instant now) {
   if ((own_.report.health & health_loop_lag) != 0) return;  // perhaps it is only us
   const bool degraded = member.degraded();
   if (!member.round_trips) member.round_trips = std::make_unique<RoundTrips>();
-  member.round_trips->add(time, settings_);
-  if (member.round_trips->undecided(settings_)) recheck(member.id);
+  RoundTrips& trips = *member.round_trips;
+  trips.add(now - sent);
+  if (trips.settled()) zones_.add(member.id, trips.median(), now);
+  const Duration usual = zones_.usual(member.id);
+  trips.judge(usual, settings_);
+  if (trips.undecided(usual, settings_)) recheck(member.id);
   if (member.degraded() != degraded) report_change(member);
 }
 

@@ -127,6 +127,7 @@ struct Settings {
   Duration late_memory = milliseconds(10'000);
 
   /// Median round trips from which a member counts as slow, and below which it no longer does.
+  /// Both are on top of the usual round trip to its zone.
   Duration slow_from = milliseconds(250);
   Duration slow_until = milliseconds(100);
   /// How much more time a degraded member gets to answer and to refute.

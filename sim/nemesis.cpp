@@ -1,6 +1,7 @@
 #include "sim/nemesis.hpp"
 
 #include "base/hash.hpp"
+#include "sim/link_faults.hpp"
 
 #include <array>
 #include <utility>
@@ -18,8 +19,8 @@ std::string number(NodeId node) { return std::to_string(to_integer(node)); }
 
 std::string_view name(Trouble trouble) {
   constexpr std::array<std::string_view, trouble_count> names{
-      "kill",    "power_loss", "pause", "partition", "one_way_cut",
-      "isolate", "slow_link",  "noise", "clock",     "slow_disk"};
+      "kill",      "power_loss", "pause", "partition", "one_way_cut", "isolate",
+      "slow_link", "noise",      "clock", "slow_disk", "broken_link", "delays"};
   return names[static_cast<std::size_t>(trouble)];
 }
 
@@ -38,7 +39,13 @@ Nemesis::Nemesis(Scheduler& scheduler, Network& network, Victims& victims,
     const bool wanted = random_.one_in(2);
     if (wanted && !options_.never.contains(trouble)) enabled_.push_back(trouble);
   }
-  if (!enabled_.empty()) act();
+  for (const Trouble trouble : enabled_) {
+    if (trouble == Trouble::delays)
+      cause(trouble);
+    else
+      recurring_.push_back(trouble);
+  }
+  if (!recurring_.empty()) act();
 }
 
 Nemesis::~Nemesis() {
@@ -76,7 +83,7 @@ NodeId Nemesis::pick() { return nodes_[random_.below(nodes_.size())]; }
 
 void Nemesis::act() {
   after(draw(options_.calm_least, options_.calm_most), [this] {
-    cause(enabled_[random_.below(enabled_.size())]);
+    cause(recurring_[random_.below(recurring_.size())]);
     act();
   });
 }
@@ -114,6 +121,10 @@ void Nemesis::cause(Trouble trouble) {
       return clock();
     case Trouble::slow_disk:
       return slow_disk();
+    case Trouble::broken_link:
+      return broken_link();
+    case Trouble::delays:
+      return note(trouble, add_random_delays(network_, nodes_, random_));
   }
 }
 
@@ -195,6 +206,15 @@ void Nemesis::slow_disk() {
   machine.lane_timing().most = 100ms;
   after(draw(options_.trouble_least, options_.trouble_most),
         [&machine] { machine.lane_timing() = machine.options().lane_timing; });
+}
+
+void Nemesis::broken_link() {
+  // The only link of two nodes would be a partition for the rest of the run.
+  if (nodes_.size() < 3 || scheduler_.now() < link_broken_until_) return;
+  const Duration time = draw(10s, 40s);
+  link_broken_until_ = scheduler_.now() + time;
+  note(Trouble::broken_link, break_random_link(network_, nodes_, random_, time) + " for " +
+                                 std::to_string(time / 1ms) + " ms");
 }
 
 }  // namespace ouro::sim

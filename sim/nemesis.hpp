@@ -25,8 +25,10 @@ enum class Trouble : std::uint8_t {
   noise,        ///< Connections break and bits flip, everywhere.
   clock,        ///< Wall clocks jump and drift.
   slow_disk,    ///< One machine's blocking work takes up to 100 ms.
+  broken_link,  ///< One link at a time fails for tens of seconds, in one direction or in both.
+  delays,       ///< Each pair of nodes has a round trip of up to 300 ms, from the start.
 };
-constexpr std::size_t trouble_count = 10;
+constexpr std::size_t trouble_count = 12;
 std::string_view name(Trouble trouble);
 
 struct NemesisOptions {
@@ -87,6 +89,7 @@ class Nemesis {
   void noise();
   void clock();
   void slow_disk();
+  void broken_link();
   void note(Trouble trouble, const std::string& whom);
 
   Scheduler& scheduler_;
@@ -98,6 +101,8 @@ class Nemesis {
   Life life_;
   LinkQuality quality_;
   std::vector<Trouble> enabled_;
+  std::vector<Trouble> recurring_;  // of those, the ones that act() draws from
+  Instant link_broken_until_{};
   std::set<NodeId> down_;
   std::vector<std::string> log_;
 };

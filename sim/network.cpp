@@ -33,6 +33,8 @@ Duration Network::delay(NodeId from, NodeId to, std::size_t size) {
   Duration total = draw(link.least, link.most);
   if (random_.below(1000) < link.slow_permille) total += draw(Duration(0), link.slow_most);
   if (link.bytes_per_second > 0) total += Duration(size * 1'000'000'000 / link.bytes_per_second);
+  if (const auto added = added_delays_.find({from, to}); added != added_delays_.end())
+    total += added->second;
   return total;
 }
 
@@ -107,7 +109,7 @@ void Network::dial(EndpointId from, const std::string& host, PeerLane lane, std:
 
 void Network::connect(EndpointId from, NodeId peer, PeerLane lane, std::uint64_t ticket) {
   const NodeId self = endpoints_.at(from).node;
-  const bool no_answer = blocked(self, peer) || blocked(peer, self) || powerless_.contains(peer);
+  const bool no_answer = !connects(self, peer) || powerless_.contains(peer);
   const Duration time =
       no_answer ? options_.connect_timeout : delay(self, peer, 0) + delay(peer, self, 0);
   at(scheduler_.now() + time,
@@ -119,7 +121,7 @@ void Network::establish(EndpointId from, NodeId peer, PeerLane lane, std::uint64
   if (!dialler) return;
   const NodeId self = endpoints_.at(from).node;
   const EndpointId to = listener(peer, lane);
-  const bool cut_off = blocked(self, peer) || blocked(peer, self);
+  const bool cut_off = !connects(self, peer);
   // A loop that dials itself is no case that a node needs: its own id is not among its peers.
   if (to == 0 || to == from || cut_off) return dialler->dialled(ticket, 0);
   const ConnectionId id = ++last_id_;
@@ -158,7 +160,7 @@ void Network::arrive(ConnectionId id, int end, std::string bytes) {
   Connection& connection = found->second;
   Way& way = connection.ways[end];
   const NodeId source = connection.nodes[1 - end];
-  if (!way.stalled.empty() || blocked(source, connection.nodes[end])) {
+  if (!way.stalled.empty() || blocked_towards(connection, end)) {
     way.stalled.push_back(std::move(bytes));
     return;
   }
@@ -178,7 +180,7 @@ void Network::drain(ConnectionId id, int end) {
   Connection& connection = found->second;
   Way& way = connection.ways[end];
   const NodeId source = connection.nodes[1 - end];
-  if (way.stalled.empty() || blocked(source, connection.nodes[end])) return;
+  if (way.stalled.empty() || blocked_towards(connection, end)) return;
   std::string bytes = std::move(way.stalled.front());
   way.stalled.pop_front();
   if (!way.stalled.empty()) at(scheduler_.now() + Duration(1), [this, id, end] { drain(id, end); });
@@ -189,7 +191,7 @@ void Network::drain_late() {
   std::vector<Late> all = std::move(late_);
   late_.clear();
   for (Late& late : all) {
-    if (blocked(late.from, late.to_node)) {
+    if (blocked(late.from, late.to_node) || filtered(late.from, late.to_node)) {
       late_.push_back(std::move(late));
       continue;
     }
@@ -220,8 +222,7 @@ void Network::break_now(ConnectionId id) {
 }
 
 void Network::watch(ConnectionId id, Connection& connection) {
-  const bool silent = connection.half_dead || blocked(connection.nodes[0], connection.nodes[1]) ||
-                      blocked(connection.nodes[1], connection.nodes[0]);
+  const bool silent = connection.half_dead || !connects(connection.nodes[0], connection.nodes[1]);
   if (!silent) connection.silent_since = Instant::max();
   if (!silent || connection.silent_since != Instant::max()) return;
   connection.silent_since = scheduler_.now();
@@ -237,8 +238,7 @@ void Network::roads_changed() {
   for (auto& [id, connection] : connections_) {
     watch(id, connection);
     for (const int end : {0, 1}) {
-      const bool open = !blocked(connection.nodes[1 - end], connection.nodes[end]);
-      if (connection.ways[end].stalled.empty() || !open) continue;
+      if (connection.ways[end].stalled.empty() || blocked_towards(connection, end)) continue;
       const Duration resent(random_.below(static_cast<std::uint64_t>(retransmission_most.count())));
       at(scheduler_.now() + resent, [this, id = id, end] { drain(id, end); });
     }

@@ -81,13 +81,21 @@ class Network {
   void isolate(NodeId node);                         ///< From everybody, both ways, until heal().
   void clog(NodeId from, NodeId to, Duration time);  ///< A cut that mends itself.
   void stall(NodeId node, Duration time);            ///< Nothing gets in or out for a while.
+  /// As a stateful firewall: drops both directions of the connections that `from` dials to `to`.
+  /// Those that `to` dials still work.
+  void filter(NodeId from, NodeId to, Duration time);
+  /// Adds half of `time` to each direction, whatever its quality.
+  void set_round_trip(NodeId a, NodeId b, Duration time);
   void set_quality(NodeId from, NodeId to, LinkQuality quality);
   void set_quality(LinkQuality quality);       ///< Of all links, also those set apart.
   void break_connections(NodeId a, NodeId b);  ///< As a firewall does that sends resets.
-  /// No cuts, no clogs, all links of the quality in the options, without noise.
+  /// No cuts, clogs, filters or added delays; all links of the quality in the options, without
+  /// noise.
   void heal();
 
   bool blocked(NodeId from, NodeId to) const;
+  /// Whether a connection that `from` dials to `to` carries frames both ways.
+  bool connects(NodeId from, NodeId to) const;
   const NetworkOptions& options() const { return options_; }
   /// Of all frames that were sent so far, by anybody.
   std::uint64_t bytes_sent() const { return bytes_sent_; }
@@ -137,6 +145,8 @@ class Network {
   template <class Event>
   void at(Instant due, Event event);
   const LinkQuality& quality(NodeId from, NodeId to) const;
+  bool filtered(NodeId from, NodeId to) const;
+  bool blocked_towards(const Connection& connection, int end) const;
   Duration delay(NodeId from, NodeId to, std::size_t size);
   Endpoint* find(EndpointId id);
   EndpointId listener(NodeId node, PeerLane lane);
@@ -160,6 +170,8 @@ class Network {
   std::set<NodeId> isolated_;
   std::map<std::pair<NodeId, NodeId>, Instant> clogged_until_;
   std::map<NodeId, Instant> stalled_until_;
+  std::map<std::pair<NodeId, NodeId>, Instant> filtered_until_;
+  std::map<std::pair<NodeId, NodeId>, Duration> added_delays_;
   std::map<std::pair<NodeId, NodeId>, LinkQuality> qualities_;
   std::set<NodeId> powerless_;
   std::map<std::string, NodeId> names_;

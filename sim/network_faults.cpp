@@ -52,6 +52,17 @@ void Network::stall(NodeId node, Duration time) {
   scheduler_.add(life_, until, Scheduler::Handler([this] { roads_changed(); }));
 }
 
+void Network::filter(NodeId from, NodeId to, Duration time) {
+  Instant& until = filtered_until_[{from, to}];
+  until = std::max(until, scheduler_.now() + time);
+  roads_changed();
+  scheduler_.add(life_, until, Scheduler::Handler([this] { roads_changed(); }));
+}
+
+void Network::set_round_trip(NodeId a, NodeId b, Duration time) {
+  added_delays_[{a, b}] = added_delays_[{b, a}] = time / 2;
+}
+
 void Network::set_quality(NodeId from, NodeId to, LinkQuality quality) {
   qualities_[{from, to}] = quality;
 }
@@ -73,6 +84,8 @@ void Network::heal() {
   isolated_.clear();
   clogged_until_.clear();
   stalled_until_.clear();
+  filtered_until_.clear();
+  added_delays_.clear();
   qualities_.clear();
   options_.quality.reset_per_million = 0;
   options_.quality.corrupt_per_million = 0;
@@ -88,6 +101,20 @@ bool Network::blocked(NodeId from, NodeId to) const {
   if (!stalled_until_.empty() && (stalled(from) || stalled(to))) return true;
   const auto clogged = clogged_until_.find({from, to});
   return clogged != clogged_until_.end() && clogged->second > scheduler_.now();
+}
+
+bool Network::filtered(NodeId from, NodeId to) const {
+  const auto found = filtered_until_.find({from, to});
+  return found != filtered_until_.end() && found->second > scheduler_.now();
+}
+
+bool Network::connects(NodeId from, NodeId to) const {
+  return !blocked(from, to) && !blocked(to, from) && !filtered(from, to);
+}
+
+bool Network::blocked_towards(const Connection& connection, int end) const {
+  return blocked(connection.nodes[1 - end], connection.nodes[end]) ||
+         filtered(connection.nodes[0], connection.nodes[1]);
 }
 
 const LinkQuality& Network::quality(NodeId from, NodeId to) const {

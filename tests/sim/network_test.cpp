@@ -132,6 +132,33 @@ TEST_CASE("requests on one lane arrive in the order in which they were made") {
   }
 }
 
+TEST_CASE("an added round trip delays every call until the network is healed") {
+  Pair pair(1, {.quality = {.slow_permille = 0}});
+  pair.outcome(pair.ask("connect"));
+  const auto time_of_call = [&pair] {
+    const Instant began = pair.scheduler->now();
+    CHECK(pair.outcome(pair.ask("x")) == "echo x");
+    return pair.scheduler->now() - began;
+  };
+  pair.network.set_round_trip(b, a, 300ms);
+  CHECK(time_of_call() >= 300ms);
+  pair.network.set_quality({.slow_permille = 0});
+  CHECK(time_of_call() / 10ms == 30);
+  pair.network.heal();
+  CHECK(time_of_call() < 10ms);
+}
+
+TEST_CASE("a filter stops only the connections that one node dials, for its time") {
+  Pair pair(1);
+  pair.outcome(pair.ask("connect"));
+  pair.network.filter(b, a, 10s);
+  pair.scheduler->run_for(5s);
+  CHECK(pair.outcome(pair.ask("x")) == "echo x");
+  CHECK_FALSE(pair.peers(b).reachable(a));
+  pair.scheduler->run_for(10s);
+  CHECK(pair.peers(b).reachable(a));
+}
+
 TEST_CASE("a deadline is kept whatever happens") {
   Pair pair(1);
   pair.outcome(pair.ask("connect"));

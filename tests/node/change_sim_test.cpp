@@ -9,6 +9,7 @@
 #include "tests/node/backup_workload.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/security_workload.hpp"
+#include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
@@ -31,6 +32,7 @@ struct Run {
   std::size_t operations = 0, acknowledged = 0;
   Deeds deeds;
   SecurityCounts security;
+  CheckCounts checks;
   std::vector<std::string> wrong, troubles;
 };
 
@@ -77,6 +79,9 @@ Run simulate(std::uint64_t seed) {
   person.start(20s, nemesis);
   security.start(cluster, 20s);
   BackupWorkload backups(cluster, shape.next(), seed % 2 == 0 ? 22s : 0s);
+  CheckLog log(cluster.clock());
+  SequentialClients sequential(cluster, shape.next(), log);
+  sequential.start(22s);
   workload.run(3, 22s);
   nemesis.heal();
   run.wrong = backups.finish();
@@ -98,6 +103,9 @@ Run simulate(std::uint64_t seed) {
     for (std::string& problem : problems(*cluster.state(at)))
       run.wrong.push_back(std::move(problem));
   for (std::string& wrong : workload.verify()) run.wrong.push_back(std::move(wrong));
+  if (run.wrong.empty()) sequential.verify();
+  run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
+  run.checks = log.counts();
   run.operations = workload.operations();
   run.acknowledged = workload.acknowledged();
   run.deeds = person.deeds();
@@ -119,6 +127,7 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
     all.acknowledged += run.acknowledged;
     all.deeds += run.deeds;
     all.security += run.security;
+    all.checks += run.checks;
     for (const std::string& wrong : run.wrong) {
       INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
       CHECK(run.wrong.empty());
@@ -133,6 +142,8 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
                       << " doublings, " << deeds.buckets << " changes of the bucket, "
                       << deeds.replaced << " replacements, " << deeds.rezoned << " other zones, "
                       << deeds.lost << " nodes lost");
+  if (one) std::cout << all.checks.summary();
+  if (count >= 30) CHECK(all.checks.missing(SequentialClients::checks()) == "");
   if (one) return;
   // The test would prove nothing if the cluster refused everything.
   CHECK(all.acknowledged * 3 > all.operations);

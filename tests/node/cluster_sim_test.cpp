@@ -1,10 +1,12 @@
 // The whole database in the simulator: nodes crash, disks lose power, networks part, and no
-// acknowledged write is lost.
+// acknowledged write is lost. One seed in seven begins with an outage (tests/node/outage.hpp).
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 1000 from
 // 1).
 #include "tests/node/backup_workload.hpp"
+#include "tests/node/outage.hpp"
 #include "tests/node/security_workload.hpp"
+#include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
@@ -29,6 +31,7 @@ struct Run {
   std::size_t backed_up = 0;
   std::uint64_t events = 0;
   SecurityCounts security;
+  CheckCounts checks;
   std::vector<std::string> wrong;
   std::vector<std::string> troubles;
 };
@@ -46,14 +49,23 @@ Run simulate(std::uint64_t seed) {
 
   SecurityWorkload security(seed, options);
   SimCluster cluster(seed, options);
-  security.start(cluster, 15s);
   Workload workload(cluster, shape.next());
   workload.add_timed_operations();
+  CheckLog log(cluster.clock());
+  SequentialClients sequential(cluster, shape.next(), log);
+  const auto work = [&](Duration time) {
+    sequential.start(time);
+    workload.run(3, time);
+  };
+  Outage outage(cluster, shape.next(), log);
+  if (seed % 7 == 0) outage.run(work);
+  security.start(cluster, 15s);
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
-  workload.run(3, 15s);
+  work(15s);
   nemesis.heal();
+  outage.finish();
   cluster.scheduler().run_for(5s);
   Run run;
   run.wrong = backups.finish();
@@ -61,12 +73,18 @@ Run simulate(std::uint64_t seed) {
   for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
   run.security = security.counts();
   if (run.wrong.empty()) run.wrong = workload.verify();
+  if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
+  run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
+  run.checks = log.counts();
   run.trace = cluster.scheduler().trace();
   run.events = cluster.scheduler().events();
   run.operations = workload.operations();
   run.acknowledged = workload.acknowledged();
-  run.troubles = nemesis.log();
+  run.troubles = outage.faults();
+  run.troubles.insert(run.troubles.end(), nemesis.log().begin(), nemesis.log().end());
+  run.troubles.push_back(std::to_string(options.nodes) + " nodes, " +
+                         std::to_string(options.loops) + " loops");
   return run;
 }
 
@@ -76,6 +94,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 1000);
   std::size_t operations = 0, acknowledged = 0, backed_up = 0, failed = 0;
   SecurityCounts security;
+  CheckCounts checks;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
     const Run run = simulate(seed);
@@ -83,6 +102,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
     acknowledged += run.acknowledged;
     backed_up += run.backed_up;
     security += run.security;
+    checks += run.checks;
     for (const std::string& wrong : run.wrong) {
       INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
       CHECK(run.wrong.empty());
@@ -92,8 +112,11 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
     if (!run.wrong.empty() && ++failed == 5) break;
   }
   // The test would prove nothing if the cluster refused everything.
-  CHECK(acknowledged * 2 > operations);
+  if (count >= 20) CHECK(acknowledged * 2 > operations);
   if (count >= 40) CHECK(backed_up > count);
+  if (one) std::cout << checks.summary();
+  if (count >= 100) CHECK(checks.missing(SequentialClients::checks()) == "");
+  if (count >= 100) CHECK(Outage::shortcomings(checks, false) == "");
   if (count < 20) return;
   for (const std::size_t each :
        {security.renewals, security.served, security.unauthenticated, security.forbidden})

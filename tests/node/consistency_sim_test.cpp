@@ -1,16 +1,21 @@
 // The workloads of tests/consistency on a strong bucket, while nodes crash and pause, disks lose
-// power, networks partition, clocks jump and the topology changes.
+// power, networks partition, clocks jump and the topology changes. Some runs begin with an
+// outage (tests/node/outage.hpp), on a bucket of up to 64 shards.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_STRONG_COUNT=M runs M seeds of each case from there.
+#include "base/hash.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/clock_faults.hpp"
 #include "tests/consistency/campaign.hpp"
 #include "tests/node/operator.hpp"
+#include "tests/node/outage.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
 #include <cstdlib>
+#include <iostream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -23,11 +28,14 @@ using consistency::CampaignOptions;
 using consistency::StepCount;
 
 enum class Topology : bool { fixed, changing };
+/// One run in so many begins with an outage.
+enum class Outages : std::uint8_t { always = 1, rarely = 25 };
 
 struct Findings {
   std::vector<std::string> violations;
   std::vector<std::string> faults;
   std::map<std::string, StepCount> steps;
+  CheckCounts checks;
 };
 
 std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
@@ -55,7 +63,7 @@ std::string shard_status(SimTransport& transport, const std::string& bucket) {
   return status;
 }
 
-Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
+Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology, Outages outages) {
   constexpr Duration fault_time = 20s;
   const bool changing = topology == Topology::changing;
   SeededRandom shape(seed);
@@ -64,10 +72,17 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   options.loops = 1 + shape.below(3);
   work.shards = 1U << shape.below(4);
   work.seed = shape.next();
+  // Each test case has other outages, in other seeds.
+  const std::uint64_t variant = hash64(work.workloads.front(), work.clients);
+  const bool has_outage = (seed + variant) % static_cast<unsigned>(outages) == 0;
+  if (has_outage) work.shards <<= shape.below(4);
   SimCluster cluster(seed, options);
   SimTransport transport(cluster);
   Campaign campaign(transport, work);
   transport.complete(campaign.prepare());
+  CheckLog log(cluster.clock());
+  Outage outage(cluster, shape.next() ^ variant, log, work.bucket);
+  if (has_outage) outage.run([&](Duration time) { transport.complete(campaign.run(time)); });
   for (std::uint64_t joiners = changing ? 1 + shape.below(2) : 0; joiners > 0; --joiners)
     cluster.add();
 
@@ -84,6 +99,7 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   transport.complete(campaign.run(fault_time));
   nemesis.heal();
   clock_faults.heal();
+  outage.finish();
   const auto settle = [&] {
     return cluster.wait(200s, [&] { return is_settled(cluster, person); });
   };
@@ -95,7 +111,9 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   }
   transport.complete(campaign.verify());
 
-  Findings findings{campaign.violations(), nemesis.log(), campaign.steps()};
+  Findings findings{campaign.violations(), outage.faults(), campaign.steps(), log.counts()};
+  std::ranges::copy(log.violations(), std::back_inserter(findings.violations));
+  std::ranges::copy(nemesis.log(), std::back_inserter(findings.faults));
   if (!settled) findings.violations.emplace_back("a topology change did not end");
   if (!findings.violations.empty()) findings.faults.push_back(shard_status(transport, work.bucket));
   findings.faults.push_back(std::to_string(options.nodes) + " founders, " +
@@ -104,18 +122,20 @@ Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology) {
   return findings;
 }
 
-void run_seeds(const CampaignOptions& work, Topology topology) {
+void run_seeds(const CampaignOptions& work, Topology topology, Outages outages = Outages::rarely) {
   const bool replay = std::getenv("OURO_SIM_SEED") != nullptr;
   const std::uint64_t first = setting("OURO_SIM_SEED", 1);
   const std::uint64_t count = setting("OURO_STRONG_COUNT", replay ? 1 : 25);
   std::map<std::string, StepCount> steps;
+  CheckCounts checks;
   std::size_t failed = 0;
   for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
-    const Findings findings = simulate(seed, work, topology);
+    const Findings findings = simulate(seed, work, topology, outages);
     for (const auto& [name, of_seed] : findings.steps) {
       steps[name].attempted += of_seed.attempted;
       steps[name].acknowledged += of_seed.acknowledged;
     }
+    checks += findings.checks;
     std::string report;
     if (count == 1)
       for (const std::string& line : findings.faults) report.append(line).append("\n");
@@ -124,6 +144,8 @@ void run_seeds(const CampaignOptions& work, Topology topology) {
     CHECK(findings.violations.empty());
     if (!findings.violations.empty()) ++failed;
   }
+  if (replay) std::cout << checks.summary();
+  if (count >= 25 * static_cast<unsigned>(outages)) CHECK(Outage::shortcomings(checks, true) == "");
   if (count == 1) return;
   // A cluster that rejects everything has no anomalies either.
   for (const auto& entry : steps) {
@@ -168,6 +190,13 @@ TEST_CASE("strong buckets keep every guarantee through topology changes",
   CampaignOptions work;
   work.clients = 2;
   run_seeds(work, Topology::changing);
+}
+
+TEST_CASE("requests that reach their quorum succeed during an outage, and watches deliver or fail",
+          "[outages]") {
+  CampaignOptions work;
+  work.clients = 1;
+  run_seeds(work, Topology::fixed, Outages::always);
 }
 
 }  // namespace

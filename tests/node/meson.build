@@ -9,6 +9,14 @@ sim_cluster = declare_dependency(
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [node, sim])
 
+# Clients of the random runs that check the order of writes, and availability during a fault.
+sim_clients = declare_dependency(
+  link_with: static_library('sim_clients', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
+    'sequential_clients.cpp', 'sim_transport.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
+    dependencies: [sim_cluster, json],
+    override_options: ['optimization=0'] + no_unity.get('sim_clients', [])),
+  dependencies: sim_cluster)
+
 suites += {'node': [
   files(
     'batch_test.cpp',
@@ -48,10 +56,10 @@ suites += {'node': [
     'encryption_test.cpp',
     'consistency_scenarios_test.cpp',
     'consistency_sim_test.cpp',
-    'sim_transport.cpp',
+    'key_history_test.cpp',
     'access_workload.cpp',
     'keyed_world.cpp',
     'security_workload.cpp',
     'write_pipeline_test.cpp',
     'broken_link_test.cpp',
-  ), [sim_cluster, campaign, json]]}
+  ), [sim_cluster, sim_clients, campaign, json]]}

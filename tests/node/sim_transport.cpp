@@ -19,9 +19,21 @@ HttpMethod http_method_named(const std::string& name) {
   return name == "POST" ? HttpMethod::post : HttpMethod::del;
 }
 
-/// Does what a connection does, on the node's loop; it is destroyed if the node dies.
+/// It is destroyed if the node dies.
 Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent,
                       std::shared_ptr<Inbox<RestResponse>> inbox) {
+  const HttpResponse response = co_await answer_rest(handler, clock, std::move(sent));
+  RestResponse received;
+  received.status = response.status;
+  received.body = response.body.view();
+  for (const auto& [name, value] : response.fields)
+    if (name == "ETag") received.etag = value.substr(1, value.size() - 2);
+  inbox->send(std::move(received));
+}
+
+}  // namespace
+
+Task<HttpResponse> answer_rest(HttpHandler& handler, const Clock& clock, RestRequest sent) {
   HttpRequest request;
   request.head.method = http_method_named(sent.method);
   request.head.method_name = sent.method;
@@ -41,15 +53,8 @@ Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent
     request.body = SharedBytes(std::move(sent.body));
     response = co_await handler.answer(request);
   }
-  RestResponse received;
-  received.status = response.status;
-  received.body = response.body.view();
-  for (const auto& [name, value] : response.fields)
-    if (name == "ETag") received.etag = value.substr(1, value.size() - 2);
-  inbox->send(std::move(received));
+  co_return response;
 }
-
-}  // namespace
 
 Task<RestResponse> SimTransport::send(std::uint64_t node, RestRequest request) {
   const NodeId at = cluster_.nodes()[node % cluster_.nodes().size()];

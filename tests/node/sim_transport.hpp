@@ -1,10 +1,15 @@
 // Sends REST requests to the nodes of a simulated cluster.
 #pragma once
 
+#include "runtime/http.hpp"
 #include "tests/consistency/transport.hpp"
 #include "tests/node/sim_cluster.hpp"
 
 namespace ouro::node {
+
+/// Does what a connection does. Runs on the handler's loop, whose clock is `clock`.
+Task<HttpResponse> answer_rest(HttpHandler& handler, const Clock& clock,
+                               consistency::RestRequest sent);
 
 /// For use outside of all machines. Node number i is the machine cluster.nodes()[i].
 class SimTransport final : public consistency::Transport {

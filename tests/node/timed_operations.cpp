@@ -120,8 +120,6 @@ Task<bool> TimedOperations::write_and_delete_order(std::string id) {
   remove.terms.idempotency_key = "delete " + id;
   const auto removed = co_await cluster_.remove(at, std::move(remove), timed_timeout);
   if (!removed || !*removed) co_return false;
-  // A delete whose coordinator never saw the write has no receipt of it to keep.
-  if (!(*removed)->existed) co_return true;
   order.judged = dated_right;
   orders_.push_back(std::move(order));
   co_return true;

@@ -74,7 +74,7 @@ Task<Message> Dispatcher::answer(NodeId from, Message request, Instant deadline)
 }
 
 bool Dispatcher::parks(const Message& request) const {
-  return strong::is_parked_shard_message(request.kind);
+  return strong::is_parked_shard_message(request.kind) || kv::FeedSource::parks(request);
 }
 
 // An arc that is being rebuilt is only given to nodes in the same state.

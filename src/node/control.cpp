@@ -319,8 +319,9 @@ void Control::state_changed() {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
   adopt(*state);
+  const std::shared_ptr<const cluster::View> view = metadata_.view();
   cluster::swim::Zones members;
-  for (const auto& [id, member] : state->members) members.emplace(id, member.zone);
+  for (const cluster::Node& node : view->nodes()) members.emplace(node.id, node.zone);
   liveness_.set_members(std::move(members));
   liveness_.set_applied(state->epoch);
   std::erase_if(hearsay_, [&](const auto& entry) {

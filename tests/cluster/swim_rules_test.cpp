@@ -438,11 +438,10 @@ TEST_CASE("a member that answers slowly is degraded until it answers fast again"
 }
 
 TEST_CASE("one slow answer means nothing") {
-  const Settings settings;
   RoundTrips trips;
   for (const Duration time : {5ms, 6ms, 900ms, 7ms, 5ms}) {
     trips.add(time);
-    trips.judge({}, settings);
+    trips.judge({}, Settings());
     CHECK_FALSE(trips.slow());
   }
   CHECK(trips.median() == 6ms);

@@ -82,7 +82,7 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 720
           readinessProbe:
-            httpGet: {path: "/readyz?quorum", port: https, scheme: HTTPS}
+            httpGet: {path: /readyz, port: https, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2

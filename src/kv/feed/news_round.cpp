@@ -3,6 +3,7 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -13,6 +14,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration round_patience = 1s;
+// For replicas without which an arc has no majority. They may be far away, and behind a relay.
+constexpr Duration round_timeout = 3s;
 
 using Told = Result<std::vector<ArcNews>>;
 using AllTold = Inbox<Told>;
@@ -44,19 +47,27 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
   for (const ArcTold& arc : order.arcs)
     for (const NodeId node : view->replicas(arc.arc, order.n).reads)
       if (node == with.self || with.loop.peers().reachable(node)) plan[node].push_back(arc);
-  order.arcs.clear();
+  const std::vector<ArcTold> asked = std::exchange(order.arcs, {});
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
   const auto answers = std::make_shared<AllTold>(with.loop.clock());
-  const Instant deadline = with.loop.clock().now() + round_patience;
+  const Instant began = with.loop.clock().now();
+  const Instant deadline = began + round_timeout;
   for (auto& [node, arcs] : plan) {
     ChangesOrder part = order;
     part.arcs = std::move(arcs);
     with.nursery.spawn(ask(with, source, node, std::move(part), deadline, answers));
   }
   NewsByArc news;
+  const auto has_majority = [&](const ArcTold& arc) {
+    const auto found = news.find(arc.arc);
+    return found != news.end() &&
+           2 * found->second.size() > view->replicas(arc.arc, order.n).reads.size();
+  };
   for (std::size_t left = plan.size(); left > 0; --left) {
-    std::optional<Told> answer = co_await answers->next(deadline);
+    const bool suffices = std::ranges::all_of(asked, has_majority);
+    const Instant until = suffices ? began + round_patience : deadline;
+    std::optional<Told> answer = co_await answers->next(until);
     if (!answer) break;
     if (!*answer && answer->error().code == ErrorCode::stale_epoch) co_return answer->error();
     if (!*answer) continue;

@@ -249,8 +249,10 @@ TEST_CASE("watches on a cut-off node fail within ten seconds, and resume elsewhe
     }
     stage.pass(1min);  // the subscription has ended
     const auto late = stage.start(cut_off, {"", watchers[0]->cursor, 100ms});
+    const auto fresh = stage.start(cut_off, {"", "now"});
     stage.pass(6s);
     CHECK(late->state() == "quorum_not_met");
+    CHECK(fresh->state() == "no_leader");
 
     stage.sim.network().heal();
     stage.pass(3s);

@@ -233,9 +233,14 @@ Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, Buc
     co_return Failure{FailureCode::invalid_argument,
                       "a prefix may have up to " + std::to_string(strong_key_size_max) + " bytes"};
   auto feed = std::make_unique<ShardFeed>(subscriptions.of(route), std::move(prefix));
+  const bool resumes = since != "now" && since != "0";
   const Outcome<void> opened = co_await feed->open(std::move(since), deadline);
-  if (!opened) co_return opened.error();
-  co_return std::unique_ptr<Feed>(std::move(feed));
+  if (opened) co_return std::unique_ptr<Feed>(std::move(feed));
+  Failure failure = opened.error();
+  // A watch that has not begun fails like any other request to a shard without a leader.
+  if (!resumes && failure.code == FailureCode::quorum_not_met)
+    failure.code = FailureCode::no_leader;
+  co_return failure;
 }
 
 }  // namespace ouro::strong

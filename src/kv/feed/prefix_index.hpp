@@ -20,8 +20,8 @@ inline std::string_view common_prefix(std::string_view text, std::string_view ot
 /// Passes the value of each entry whose key is a prefix of `text` to `visit`, longest key first,
 /// until that returns true; returns whether it did. Skips other entries by searching, at most once
 /// for each byte of `text`.
-template <class Value, class Visit>
-bool find_prefix(const PrefixIndex<Value>& index, std::string_view text, Visit visit) {
+template <class OrderedMap, class Visit>
+bool find_prefix(OrderedMap& index, std::string_view text, Visit visit) {
   auto at = index.upper_bound(text);
   while (at != index.begin()) {
     --at;

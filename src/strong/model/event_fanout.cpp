@@ -1,6 +1,7 @@
 #include "strong/model/event_fanout.hpp"
 
 #include "base/check.hpp"
+#include "kv/feed/prefix_index.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -60,8 +61,8 @@ bool EventFanout::append(std::uint32_t shard, Events events) {
   bool matched = false;
   FeedPosition before_match = events.position;
   // The first match of a prefix is enough: its readers read the buffer from there on.
-  const std::function<void(Readers&)> notify = [&](Readers& readers) {
-    if (std::exchange(readers.last_append, serial) == serial) return;
+  const auto notify = [&](Readers& readers) {
+    if (std::exchange(readers.last_append, serial) == serial) return false;
     matched = true;
     for (const auto& [id, reader] : readers.by_id) {
       Place* const place = place_in(*reader, shard);
@@ -71,10 +72,11 @@ bool EventFanout::append(std::uint32_t shard, Events events) {
       place->behind = true;
       reader->wake();
     }
+    return false;  // shorter prefixes match too
   };
   for (EventGroup& group : events.groups) {
     before_match.count = group.count - 1;
-    for (const KeyEvent& event : group.events) match(event.key, notify);
+    for (const KeyEvent& event : group.events) kv::find_prefix(by_prefix_, event.key, notify);
     buffer.bytes += memory_of(group);
     buffer.groups.push_back(std::move(group));
   }
@@ -152,21 +154,6 @@ void EventFanout::advance(Place& place, FeedPosition position) const {
   check(end.has_value());
   place.position = position;
   place.behind = is_before(position, end.value_or(position));
-}
-
-// Every indexed prefix of `key` is also a prefix of the last entry that does not sort after it.
-void EventFanout::match(std::string_view key, const std::function<void(Readers&)>& visit) {
-  for (auto entry = by_prefix_.upper_bound(key); entry != by_prefix_.begin();) {
-    --entry;
-    const std::string_view prefix = entry->first;
-    if (key.starts_with(prefix)) {
-      visit(entry->second);
-    } else {
-      const auto common = std::ranges::mismatch(key, prefix).in1 - key.begin();
-      key = key.substr(0, static_cast<std::size_t>(common));
-      entry = by_prefix_.upper_bound(key);
-    }
-  }
 }
 
 void EventFanout::each_place(std::uint32_t shard,

@@ -83,8 +83,6 @@ class EventFanout {
     std::uint64_t last_append = 0;  // that has matched them
   };
 
-  /// Visits the readers of each prefix of `key`.
-  void match(std::string_view key, const std::function<void(Readers&)>& visit);
   void each_place(std::uint32_t shard, const std::function<void(Reader&, Place&)>& visit);
   /// Drops the oldest groups while the buffer is too large and has more than `kept`.
   void trim(Buffer& buffer, std::size_t kept) const;

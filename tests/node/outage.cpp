@@ -108,6 +108,9 @@ class Outage::Phase {
 
   void add_watches() {
     const std::uint64_t idle = random_.one_in(3) ? 200 + random_.below(200) : 6;
+    // On one node, they compete for the same peer connections.
+    const bool crowded = random_.one_in(2);
+    const NodeId favorite = any_node();
     std::vector<std::string> buckets{buckets_.ordinary};
     if (!buckets_.strong.empty()) buckets.push_back(buckets_.strong);
     for (const std::string& bucket : buckets) {
@@ -118,10 +121,11 @@ class Outage::Phase {
       for (std::uint64_t count = 0; count < idle / buckets.size(); ++count) {
         WatchRequest request{bucket, WatchAudit::idle_prefix, std::nullopt};
         if (random_.one_in(4)) request.poll_timeout = 30s;
-        waiting_->add_watch(any_node(), std::move(request));
+        waiting_->add_watch(crowded ? favorite : any_node(), std::move(request));
       }
     }
-    note(std::to_string(idle) + " idle watches");
+    note(std::to_string(idle) + " idle watches" +
+         (crowded ? " on node " + std::to_string(to_integer(favorite)) : ""));
   }
 
   /// Returns the node that it took down, if any.

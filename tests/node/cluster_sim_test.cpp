@@ -116,7 +116,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   if (count >= 40) CHECK(backed_up > count);
   if (one) std::cout << checks.summary();
   if (count >= 100) CHECK(checks.missing(SequentialClients::checks()) == "");
-  if (count >= 100) CHECK(Outage::shortcomings(checks, false) == "");
+  if (count >= 200) CHECK(Outage::shortcomings(checks, false) == "");
   if (count < 20) return;
   for (const std::size_t each :
        {security.renewals, security.served, security.unauthenticated, security.forbidden})

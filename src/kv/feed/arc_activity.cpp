@@ -11,7 +11,8 @@ Result<std::vector<ClockHash>> read_clock_hashes(engine::Db& db) {
   const std::string clocks = clock_prefix();
   std::vector<ClockHash> hashes;
   const auto rows = db.scan(clocks_table, {clocks, prefix_end(clocks)});
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+  // Every write leaves an old version of its clock, through which next() would step.
+  for (rows->seek_to_first(); rows->valid(); rows->seek(std::string(rows->key()) + '\0')) {
     const Result<ArcId> arc = parse_clock_key(rows->key());
     if (!arc) return arc.error();
     hashes.push_back({*arc, hash64(rows->value())});

@@ -18,7 +18,7 @@ constexpr std::size_t reading_max = 64;
 // How late a change may be noticed. Nothing is read while nothing is written.
 constexpr Duration look_interval = std::chrono::milliseconds(20);
 // Each changed arc makes the askers read it, so a busy node reports less often.
-constexpr Duration look_interval_per_arc = std::chrono::microseconds(250);
+constexpr Duration look_interval_per_arc = std::chrono::microseconds(400);
 constexpr Duration look_interval_max = std::chrono::milliseconds(100);
 
 }  // namespace

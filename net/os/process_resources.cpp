@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -30,6 +31,16 @@ std::uint64_t entries_of(const char* directory) {
   return count > 3 ? count - 3 : 0;  // ".", ".." and the listing's own descriptor
 }
 
+// Listing 10,000 descriptors takes milliseconds. Since Linux 6.2 the directory's size is their
+// number; before, it is 0.
+std::uint64_t open_descriptors() {
+  constexpr const char* directory = "/proc/self/fd";
+  struct stat status {};
+  if (::stat(directory, &status) == 0 && status.st_size > 0)
+    return static_cast<std::uint64_t>(status.st_size);
+  return entries_of(directory);
+}
+
 }  // namespace
 
 Resources process_resources(const std::string& directory) {
@@ -41,7 +52,7 @@ Resources process_resources(const std::string& directory) {
   found.addressed = addressed * page;
   found.resident = resident * page;
   found.threads = entries_of("/proc/self/task") + 1;  // no descriptor among these
-  found.open_files = entries_of("/proc/self/fd");
+  found.open_files = open_descriptors();
 
   rusage usage{};
   if (::getrusage(RUSAGE_SELF, &usage) == 0)

@@ -109,6 +109,36 @@ TEST_CASE("a write that never had the value it replaces loses none of its record
   check_all_equal(t, 0);
 }
 
+TEST_CASE("a retry that was applied before the late record came leaves a deleted key deleted") {
+  const bool keyed = GENERATE(false, true);
+  CAPTURE(keyed);
+  Transfer t;
+  const SentFrame first = put_once(t.a(), 0, "order-1");
+  LocalWrite removal = t.b().write_of(0, std::nullopt, first.frame.context);
+  if (keyed) {
+    removal.value.emplace().removed = true;
+    removal.value->idempotency_key = "delete";
+  }
+  const SentFrame removed = write(t.b(), 0, std::move(removal));
+  // The keyed delete is known by its record, although the retry has replaced it.
+  REQUIRE(t.a().deliver(put_once(keyed ? t.b() : t.j(), 0, "order-1")));
+  REQUIRE(t.a().deliver(removed));
+  tell_each_other(t);
+  for (TransferHost* host : {&t.a(), &t.b(), &t.j()}) CHECK(shown_at(*host, 0).empty());
+  check_all_equal(t, 0);
+}
+
+TEST_CASE("a late record does not remove the last value of a key that nobody deleted") {
+  Transfer t;
+  const SentFrame first = put_once(t.a(), 0, "order-1");
+  const SentFrame next = t.b().put(0, "next", first.frame.context);
+  if (GENERATE(false, true)) REQUIRE(t.a().deliver(next));
+  put_once(t.b(), 0, "order-1");
+  tell_each_other(t);
+  for (TransferHost* host : {&t.a(), &t.b(), &t.j()})
+    CHECK(shown_at(*host, 0) == Values{"order-1"});
+}
+
 TEST_CASE("a replica writes nothing of its own while a key has one coordinator") {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     CAPTURE(seed);

@@ -38,7 +38,9 @@ TEST_CASE("late records suppress other attempts as the write that stands behind 
   again.receipts = receipts_for({named(dot(n1, 9), "order-0")}, DotSet{dot(n1, 9)}, 0);
   const auto suppressed = [&](const std::vector<Sibling>& live) {
     const std::optional<LateRecords> late = late_records(live, {replaced}, 0);
-    return late && replaced_attempts({late->entry, again}, 0).contains(c);
+    std::vector<Sibling> all = live;
+    all.insert(all.end(), {late.value().entry, again});
+    return replaced_attempts(all, 0).contains(c);
   };
   CHECK(suppressed({}));
   // It may have replaced that value in turn, and must not leave the key empty.

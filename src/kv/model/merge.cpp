@@ -1,6 +1,7 @@
 #include "kv/model/merge.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/retries.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,8 +21,15 @@ bool update_rest(Object& local, const DotSet& dots, const DotSet& seen) {
   return true;
 }
 
+void note_replaced(Sibling value, bool deleted, Change& change) {
+  if (!has_idempotency_records(value)) return;
+  change.replaced.push_back(deleted ? as_deleted(value) : std::move(value));
+}
+
 /// live = (L n F) + (L - F.context) + (F - cover), where cover = seen + rest.
 void merge_live(Object& local, const DotSet& seen, const Frame& frame, Change& change) {
+  const bool none_here = std::ranges::all_of(local.live, &Sibling::removed);
+  const bool none_there = std::ranges::all_of(frame.live, &Sibling::removed);
   std::vector<Sibling> merged;
   merged.reserve(local.live.size() + frame.live.size());
   auto mine = local.live.begin();
@@ -30,7 +38,7 @@ void merge_live(Object& local, const DotSet& seen, const Frame& frame, Change& c
     if (theirs == frame.live.end() || (mine != local.live.end() && mine->dot < theirs->dot)) {
       if (frame.context.contains(mine->dot)) {
         ++change.discarded;
-        if (has_idempotency_records(*mine)) change.replaced.push_back(std::move(*mine));
+        note_replaced(std::move(*mine), none_there, change);
       } else {
         merged.push_back(std::move(*mine));
       }
@@ -41,8 +49,8 @@ void merge_live(Object& local, const DotSet& seen, const Frame& frame, Change& c
       if (is_new && !local.rest.contains(theirs->dot)) {
         merged.push_back(*theirs);
         change.object_changed = true;
-      } else if (is_new && has_idempotency_records(*theirs)) {
-        change.replaced.push_back(*theirs);
+      } else if (is_new) {
+        note_replaced(*theirs, none_here, change);
       }
       ++theirs;
     } else {

@@ -33,7 +33,7 @@ struct Change {
   std::size_t discarded = 0;    ///< Values that were live here and are not any more.
   std::size_t cut = 0;          ///< Values that were dropped because a record has no room for them.
   /// The values with idempotency records that were discarded, or that were new and known to be
-  /// dead. See late_records() in retries.hpp.
+  /// dead; as_deleted() if the side that knew this has no value. See late_records() in retries.hpp.
   std::vector<Sibling> replaced;
 };
 

@@ -1,5 +1,6 @@
 #include "kv/model/retries.hpp"
 
+#include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/model/shown.hpp"
 
@@ -13,14 +14,16 @@ namespace {
 
 constexpr std::uint64_t second = 1'000'000;
 
-/// The idempotency key of a hidden entry that late_records() made beside a value. No delete stands
-/// behind such an entry, so it suppresses other attempts only as a value would. With the power of a
-/// delete, attempts that replaced each other in a cycle could leave no value at all.
+/// The idempotency key of a hidden entry that late_records() made for values that an update
+/// replaced. No delete stands behind it, so it suppresses other attempts only as a value would, and
+/// never the last value: that attempt may have replaced the update.
 constexpr std::string_view beside_value_key = " late records";
 
 bool stands_beside_value(const Sibling& entry) {
   return entry.removed && entry.idempotency_key == beside_value_key;
 }
+
+bool is_deleted(const Sibling& entry) { return entry.removed && !stands_beside_value(entry); }
 
 Receipt receipt_of(const Sibling& value) {
   const std::uint64_t time =
@@ -48,7 +51,7 @@ bool is_written_anew(const Sibling& value, const Sibling& by, std::uint64_t now)
 /// Does a receipt that `by` has for another attempt at `value` hold for this one too?
 bool replaces(const Sibling& by, const Receipt& receipt, const Sibling& value, std::uint64_t now) {
   // Who tries again after all that time writes anew: remains may lie there for longer.
-  if (by.removed && !stands_beside_value(by)) return !is_written_anew(value, by, now);
+  if (is_deleted(by)) return !is_written_anew(value, by, now);
   // Two values may each have come after another attempt at the other: then the later one stays.
   if (later(by, value)) return true;
   // A value without receipts replaces nothing in turn, so its stamp, which may be wrong, need not
@@ -119,6 +122,16 @@ std::vector<Receipt> missing_receipts(const std::vector<Sibling>& live,
   return missing;
 }
 
+/// Whether `value` came after a delete that none of `replaced` came after.
+bool follows_other_delete(const Sibling& value, const std::vector<Sibling>& replaced) {
+  return std::ranges::any_of(value.receipts, [&replaced](const Receipt& receipt) {
+    const auto follows = [&](const Sibling& dead) {
+      return has_receipt_of(dead.receipts, receipt.dot);
+    };
+    return receipt.content == 0 && std::ranges::none_of(replaced, follows);
+  });
+}
+
 }  // namespace
 
 std::uint64_t content_hash(const Sibling& value) {
@@ -139,6 +152,13 @@ std::optional<Sibling> remains_of(const Sibling& value) {
   if (!value.idempotency_key.empty()) remains.receipts.push_back(receipt_of(value));
   if (remains.receipts.size() > receipts_max) remains.receipts.erase(remains.receipts.begin());
   return remains;
+}
+
+Sibling as_deleted(const Sibling& value) {
+  std::optional<Sibling> remains = remains_of(value);
+  check(remains.has_value());
+  if (stands_beside_value(value)) remains->idempotency_key.clear();
+  return *std::move(remains);
 }
 
 std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value,
@@ -182,12 +202,18 @@ std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now)
 
 std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
                                         const std::vector<Sibling>& replaced, std::uint64_t now) {
-  std::vector<Receipt> receipts = missing_receipts(live, replaced, now);
-  if (receipts.empty()) return std::nullopt;
-  const bool deleted = std::ranges::all_of(live, &Sibling::removed);
+  const std::vector<Receipt> missing = missing_receipts(live, replaced, now);
+  if (missing.empty()) return std::nullopt;
+  const auto undoes_delete = [&](const Sibling& value) {
+    return has_receipt(value, missing) && follows_other_delete(value, replaced);
+  };
+  const bool deleted = std::ranges::all_of(replaced, is_deleted) ||
+                       std::ranges::all_of(live, &Sibling::removed) ||
+                       std::ranges::any_of(live, undoes_delete);
   LateRecords late;
   Sibling& entry = late.entry;
   entry.removed = true;
+  entry.receipts = missing;
   if (!deleted) entry.idempotency_key = beside_value_key;
   // The earliest stamp, so that it suppresses no attempt that any one of its sources would not.
   entry.stamp = replaced.front().stamp;
@@ -196,14 +222,14 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
     entry.expires = std::max(entry.expires, end_of_remains(source));
   };
   for (const Sibling& value : replaced) take_over(value);
-  for (const Sibling& hidden : live) {
-    if (!deleted && !stands_beside_value(hidden)) continue;
-    take_over(hidden);
-    append_receipts(hidden, true, now, receipts);
-    late.replaces.add(hidden.dot);
+  for (const Sibling& other : live) {
+    const bool is_alike = other.removed && stands_beside_value(other) != deleted;
+    if (!is_alike && !undoes_delete(other)) continue;
+    take_over(other);
+    append_receipts(other, other.removed, now, entry.receipts);
+    late.replaces.add(other.dot);
   }
-  evict(receipts, now);
-  entry.receipts = std::move(receipts);
+  evict(entry.receipts, now);
   return late;
 }
 
@@ -220,17 +246,21 @@ DotSet replaced_attempts(const std::vector<Sibling>& live, std::uint64_t now) {
     for (const Receipt& receipt : by.receipts) known.push_back({receipt.key, &receipt, &by});
   if (known.empty()) return dots;
   std::ranges::sort(known, {}, &Known::key);
+  DotSet unless_last;
   for (const Sibling& value : live) {
     if (value.removed || value.idempotency_key.empty()) continue;
     const std::uint64_t key = hash64(value.idempotency_key);
     const auto same_key = std::ranges::equal_range(known, key, {}, &Known::key);
     if (same_key.empty()) continue;
-    const auto tells = [&value, now, content = content_hash(value)](const Known& known_write) {
-      return known_write.receipt->content == content &&
-             replaces(*known_write.by, *known_write.receipt, value, now);
-    };
-    if (std::ranges::any_of(same_key, tells)) dots.add(value.dot);
+    const std::uint64_t content = content_hash(value);
+    for (const Known& each : same_key)
+      if (each.receipt->content == content && replaces(*each.by, *each.receipt, value, now))
+        (stands_beside_value(*each.by) ? unless_last : dots).add(value.dot);
   }
+  const auto stays = [&](const Sibling& value) {
+    return !value.removed && !dots.contains(value.dot) && !unless_last.contains(value.dot);
+  };
+  if (!unless_last.empty() && std::ranges::any_of(live, stays)) dots.add(unless_last);
   return dots;
 }
 

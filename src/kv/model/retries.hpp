@@ -38,6 +38,9 @@ std::uint64_t content_hash(const Sibling& value);
 /// remains, these. Nothing if it knows of no idempotency key.
 std::optional<Sibling> remains_of(const Sibling& value);
 
+/// What a delete that had `value` would have kept of it. `value` has idempotency records.
+Sibling as_deleted(const Sibling& value);
+
 /// The write that carried the idempotency key of `value` before.
 struct EarlierWrite {
   Dot dot;

@@ -28,6 +28,26 @@ constexpr std::size_t spare_timers_max = 1024;
 /// responds sooner (kv/flow/door.hpp).
 Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadline - now) / 4; }
 
+/// Why the write cannot succeed with the nodes that `self` reaches; nothing if it can.
+std::optional<Failure> unreachable_quorum(const writing::PendingWrite& write, NodeId self,
+                                          const Reachable& reachable) {
+  const std::span<const NodeId> replicas = write.placed.replicas.writes;
+  const auto primaries = static_cast<std::size_t>(std::ranges::count_if(
+      replicas, [&](NodeId node) { return node == self || reachable(node); }));
+  if (primaries == replicas.size()) return std::nullopt;
+  const WriteDemands& demands = write.demands;
+  const std::size_t votes = votes_possible(write.placed, self, demands.sloppy, reachable);
+  if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
+  if (primaries < demands.pw) return quorum_not_met(primaries, demands.pw, false);
+  return std::nullopt;
+}
+
+/// With the code on which the origin, of any release, tries the next coordinator.
+Failure left_to_next(Failure failure) {
+  failure.code = FailureCode::stale_epoch;
+  return failure;
+}
+
 }  // namespace
 
 /// A group between its hop to the home loop and the last report from there.
@@ -186,16 +206,17 @@ Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise
 
 /// Who may coordinate, best first. A write that cannot succeed fails here and leaves no trace.
 Outcome<std::vector<NodeId>> WritePipeline::candidates(const writing::PendingWrite& write) {
-  if (write.from_peer || write.repeats) return std::vector<NodeId>{with_.self};
+  if (write.repeats) return std::vector<NodeId>{with_.self};
   const Reachable reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
-  const WriteDemands& demands = write.demands;
+  std::optional<Failure> unmet = unreachable_quorum(write, with_.self, reachable);
+  if (write.from_peer) {
+    // The origin reaches this node, but this node may be unable to connect to any other.
+    if (unmet && !write.order.last_resort) return left_to_next(*std::move(unmet));
+    return std::vector<NodeId>{with_.self};
+  }
+  if (unmet) return *std::move(unmet);
   std::vector<NodeId> nodes =
       write_coordinators(write.placed.replicas.writes, with_.self, reachable);
-  if (nodes.size() < write.placed.replicas.writes.size()) {
-    const std::size_t votes = votes_possible(write.placed, with_.self, demands.sloppy, reachable);
-    if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
-    if (nodes.size() < demands.pw) return quorum_not_met(nodes.size(), demands.pw, false);
-  }
   const auto responsive = [this](NodeId node) {
     return node == with_.self || !(with_.watch.silent(node) || with_.watch.slow(node));
   };

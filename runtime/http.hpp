@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,6 +52,8 @@ struct HttpRequest {
   HttpHead head;
   SharedBytes body;
   Instant received;  ///< When the last byte of the head was read.
+  /// Only for requests that wait for events: signaled when the client has closed its connection.
+  std::stop_token client_gone{};
 };
 
 /// Why a body that is still being made is not wanted any more.

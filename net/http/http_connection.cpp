@@ -96,6 +96,8 @@ void HttpConnection::sweep(Instant now) {
     if (now >= deadline_ && refuse_over_limit()) run();
   } else if (is_queued()) {
     if (now >= deadline_) run();
+  } else if (phase_ == Phase::answering) {
+    if (!watching_) check_hangup();
   } else if (phase_ == Phase::lingering || is_idle()) {
     if (now >= deadline_) close();
   } else if (phase_ == Phase::head) {
@@ -366,6 +368,7 @@ void HttpConnection::watch_client() {
                               [self = shared_from_this()](const error_code&) {
                                 self->watching_ = false;
                                 if (self->phase_ == Phase::streaming) self->read_ahead();
+                                if (self->phase_ == Phase::answering) self->check_hangup();
                               });
 }
 
@@ -421,6 +424,7 @@ bool HttpConnection::flush() {
 }
 
 void HttpConnection::await_input() {
+  if (phase_ == Phase::answering && waiting_permit_) return watch_client();
   if (writing_ || phase_ == Phase::answering || is_queued()) return;
   if (phase_ == Phase::streaming) return watch_client();
   if (last_ && phase_ == Phase::head) return linger();

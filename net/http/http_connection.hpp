@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -122,6 +123,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool begin_waiting();
   void end_waiting();
   bool refuse_waiting();
+  void check_hangup();
   void start_answer();
   bool step_answer();
   bool step_stream();
@@ -182,6 +184,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   ByteSemaphore::Permit body_permit_;
   std::shared_ptr<HttpConnection> queued_self_;  ///< While queued, no operation keeps it alive.
   std::optional<ByteSemaphore::Permit> waiting_permit_;  ///< Granted, while the request waits.
+  std::stop_source hangup_{std::nostopstate};            ///< Of HttpRequest::client_gone.
 
   HttpRequest request_;
   std::optional<HttpResponse> response_;

@@ -8,6 +8,8 @@
 
 #include <boost/asio/post.hpp>
 
+#include <poll.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -59,11 +61,15 @@ bool HttpConnection::refuse_over_limit() {
 /// False if the request waits for events and the budget for such requests is used up.
 bool HttpConnection::begin_waiting() {
   const HttpServerOptions& options = shared_->options;
-  if (!options.is_waiting || !options.is_waiting(request_.head)) return true;
+  const std::size_t limit = options.waiting_limit ? options.waiting_limit(request_.head) : 0;
+  if (limit == 0) return true;
+  if (options.waiting_budget.used() >= limit) return false;
   ByteSemaphore::Permit permit = options.waiting_budget.acquire(1, [] {});
   if (!permit.granted()) return false;
   waiting_permit_.emplace(std::move(permit));
   ++shared_->waiting;
+  hangup_ = std::stop_source();
+  request_.client_gone = hangup_.get_token();
   return true;
 }
 
@@ -71,14 +77,29 @@ void HttpConnection::end_waiting() {
   if (!waiting_permit_) return;
   waiting_permit_.reset();
   --shared_->waiting;
+  if (phase_ == Phase::closed)
+    hangup_.request_stop();
+  else
+    request_.client_gone = {};
+}
+
+/// Does not read: the request still points into the buffer. While unread bytes lie before the end
+/// of the connection, as with TLS, each sweep looks again.
+void HttpConnection::check_hangup() {
+  if (!waiting_permit_ || hangup_.stop_requested()) return;
+  pollfd socket{stream_.socket().native_handle(), POLLIN | POLLRDHUP, 0};
+  const int ready = ::poll(&socket, 1, 0);
+  if (ready == 0) return watch_client();
+  if (ready > 0 && socket.revents != POLLIN) hangup_.request_stop();
 }
 
 bool HttpConnection::refuse_waiting() {
-  return refuse({.status = 503,
-                 .code = "overloaded",
-                 .detail = "this node has reached its limit of " +
-                           std::to_string(shared_->options.waiting_budget.capacity()) +
-                           " watches and long polls: use another node, or retry later"});
+  return refuse(
+      {.status = 503,
+       .code = "overloaded",
+       .detail = "this node has reached its limit of " +
+                 std::to_string(shared_->options.waiting_limit(request_.head)) +
+                 " watches, long polls and lock requests: use another node, or retry later"});
 }
 
 bool HttpConnection::begin_body(const HttpHandler::Admission& admission) {

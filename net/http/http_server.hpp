@@ -48,10 +48,10 @@ struct HttpServerOptions {
   std::optional<ByteSemaphore> body_budget{};
   /// Selects requests that are served even on a connection over a limit, one per connection.
   std::function<bool(const HttpHead&)> is_monitoring{};
-  /// Selects requests that wait for events instead of working. While one is served, its connection
-  /// holds one unit of `waiting_budget` and does not count toward connections_max. Without a free
-  /// unit it is answered 503 and closed. Several servers may share the budget.
-  std::function<bool(const HttpHead&)> is_waiting{};
+  /// Not 0 for a request that waits for events instead of working. While one is served, its
+  /// connection holds one unit of `waiting_budget` and does not count toward connections_max. If so
+  /// many units are in use, it is answered 503 and closed. Several servers may share the budget.
+  std::function<std::size_t(const HttpHead&)> waiting_limit{};
   ByteSemaphore waiting_budget{4096};
   /// Called for each connection that is rejected. Must not wait.
   std::function<void(ConnectionLimit)> rejected{};

@@ -35,18 +35,24 @@ std::size_t watch_limit(std::uint64_t open_files_max) {
   return std::clamp<std::uint64_t>(clients - clients / 6, 1, watches_max);
 }
 
+std::size_t waiting_limit(std::uint64_t open_files_max) {
+  const std::uint64_t clients = open_files_max - net::reserved_descriptors(open_files_max);
+  return std::max<std::uint64_t>(clients - clients / 12, 1);
+}
+
 ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limits)
     : data_directory_(config.data_dir),
       loops_(loop_count(config, limits)),
       memory_(node::plan_memory(config.memory_mib << 20, loops_)),
       bodies_(memory_.request_bodies),
-      watches_(watch_limit(net::raise_open_files_limit())) {
+      watches_max_(watch_limit(net::raise_open_files_limit())),
+      waiting_(waiting_limit(net::open_files_limit())) {
   const std::uint64_t files = net::open_files_limit();
   spdlog::info(
       R"(msg="process limits" loops={} memory_mib={} memory_bound_mib={} open_files_max={} )"
       "open_files_reserved={} watches_max={}",
       loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files),
-      watches_.capacity());
+      watches_max_);
   if (limits.memory_bytes && memory_.process > *limits.memory_bytes)
     spdlog::warn(
         R"(msg="under load the node may exceed its cgroup memory limit" memory_bound_mib={} )"
@@ -57,8 +63,11 @@ ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limi
 void ProcessBudget::configure(net::HttpServerOptions& options) {
   options.body_budget = bodies_;
   options.is_monitoring = api::is_monitoring_request;
-  options.is_waiting = api::is_watch_request;
-  options.waiting_budget = watches_;
+  options.waiting_limit = [this](const HttpHead& head) -> std::size_t {
+    if (api::is_watch_request(head)) return watches_max_;
+    return api::is_lock_request(head) ? waiting_.capacity() : 0;
+  };
+  options.waiting_budget = waiting_;
   options.rejected = [this](net::ConnectionLimit limit) { on_rejected(limit); };
 }
 

@@ -26,6 +26,8 @@ void fit_default_memory(Config& config, const net::CgroupLimits& limits);
 /// How many watches and long polls a node serves at once, given its limit on open files. They leave
 /// a sixth of the clients' descriptors to requests that work.
 std::size_t watch_limit(std::uint64_t open_files_max);
+/// The same together with requests for locks, which may take half of what watches leave.
+std::size_t waiting_limit(std::uint64_t open_files_max);
 
 /// Applies the limits to the HTTP servers and reports how much of them is used. One per process; it
 /// outlives the servers and the node. Thread-safe.
@@ -52,7 +54,8 @@ class ProcessBudget {
   const std::size_t loops_;
   const node::MemoryPlan memory_;
   const ByteSemaphore bodies_;
-  const ByteSemaphore watches_;
+  const std::size_t watches_max_;
+  const ByteSemaphore waiting_;
   Rejections for_files_;
   Rejections for_connections_;
 };

@@ -358,6 +358,10 @@ class Node::Impl {
       if (member.state == cluster::swim::State::alive)
         signs.peer_epoch = std::max(signs.peer_epoch, member.epoch);
     const auto reachable = [this](NodeId node) { return world_.control().peers().reachable(node); };
+    signs.requests = world_.control_requests();
+    for (const cluster::MemberLiveness& member : liveness->members)
+      if (member.id != identity_->node && reachable(member.id))
+        signs.expects_requests = group.role != raft::Role::leader;
     for (const auto& shard : shards_) {
       signs.catching_up = signs.catching_up || shard->repair.startup_lag().any_behind(reachable);
       signs.missed_epoch = std::max(signs.missed_epoch, shard->store->missed_epoch());

@@ -33,8 +33,16 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
   if (std::exchange(epoch_, signs.epoch) != signs.epoch || signs.peer_epoch <= signs.epoch)
     applied_at_ = now;
   forgot_since_ = signs.forgot ? forgot_since_.value_or(now) : std::optional<Instant>();
+  if (std::exchange(requests_, signs.requests) != signs.requests || !signs.expects_requests)
+    called_at_ = now;
 
   std::vector<api::NodeFault> faults;
+  if (now - called_at_ >= metadata_grace)
+    faults.push_back({.code = "peer_port_blocked",
+                      .text = "reaches other nodes, but none can connect to it, so it gets no "
+                              "metadata: check its firewall and its advertised address",
+                      .fix = "ouro node list",
+                      .blocks_serving = signs.peer_epoch > signs.epoch});
   if (!signs.metadata_stopped.empty())
     faults.push_back({.code = "metadata_stopped",
                       .text = "no longer follows the metadata log: " + signs.metadata_stopped,

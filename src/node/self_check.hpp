@@ -8,6 +8,7 @@
 #include "runtime/world.hpp"
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -27,6 +28,8 @@ struct SelfSigns {
   Epoch peer_epoch = 0;                        ///< The highest that a live member reports.
   Epoch missed_epoch = 0;                      ///< See kv::Store::missed_epoch().
   std::vector<api::NodeFault> shard_faults{};  ///< Reported as they are.
+  bool expects_requests = false;  ///< It reaches another member, and is not the metadata leader.
+  std::uint64_t requests = 0;     ///< That members have sent to its control loop so far.
 };
 
 /// Turns successive signs into faults. Most signs are faults only if they last. Pure.
@@ -35,7 +38,8 @@ class FaultDetector {
   /// The longest that catching up delays readiness.
   static constexpr Duration catch_up_max = std::chrono::seconds(10);
 
-  explicit FaultDetector(Instant started) : started_(started), applied_at_(started) {}
+  explicit FaultDetector(Instant started)
+      : started_(started), applied_at_(started), called_at_(started) {}
 
   std::vector<api::NodeFault> look(const SelfSigns& signs, Instant now);
   /// Whether the node has not been ready yet because it catches up.
@@ -47,6 +51,8 @@ class FaultDetector {
   Epoch epoch_ = 0;
   Instant applied_at_;  // when the node last had the newest epoch, or applied one
   std::optional<Instant> forgot_since_;
+  std::uint64_t requests_ = 0;
+  Instant called_at_;  // when a member last sent a request, or none was expected
 };
 
 /// Runs a FaultDetector on the control loop and publishes what it finds. Borrows its parts.

@@ -112,6 +112,41 @@ class OpenFiles(ProcessTest):
         wait_until(lambda: server.node.ask("GET", "/v1/watch/b?feed=longpoll&timeout=1").status == 200,
                    WAIT, "closed watches make room")
 
+    def test_requests_that_wait_leave_descriptors_to_others_and_end_with_their_client(self):
+        server = self.server(loops=2)
+        self.launch(server, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024)))
+        self.wait_for_log(server, "watches_max=640")
+        node = server.node
+        self.assertLess(node.ask("PUT", "/v1/buckets/b", '{"watch":true}').status, 300)
+        self.assertLess(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong"}').status, 300)
+        wait_until(lambda: node.ask("POST", "/v1/leases/s", '{"ttl":600}').status < 300, WAIT, "a leader")
+        holder, waiter = (node.ask("POST", "/v1/leases/s", '{"ttl":600}').json()["lease"] for _ in range(2))
+        self.assertEqual(node.ask("POST", "/v1/locks/s/l", json.dumps({"lease": holder})).status, 200)
+        body = json.dumps({"lease": waiter, "wait": 60})
+        host = f"Host: {node.host}:{node.port}"
+
+        def status(*request):
+            """On a new connection. None if that is closed, as happens for a moment after a burst."""
+            node.disconnect()
+            with contextlib.suppress(OSError):
+                return node.ask(*request).status
+
+        def watch_status():
+            return status("GET", "/v1/watch/b?feed=longpoll&timeout=1")
+
+        for request in (f"GET /v1/watch/b?feed=longpoll&timeout=600000 HTTP/1.1\r\n{host}\r\n\r\n",
+                        f"POST /v1/locks/s/l HTTP/1.1\r\n{host}\r\nContent-Length: {len(body)}\r\n\r\n{body}"):
+            with self.subTest(request.split()[1]):
+                with contextlib.ExitStack() as crowd:
+                    for _ in range(800):
+                        client = crowd.enter_context(socket.create_connection((node.host, node.port)))
+                        with contextlib.suppress(OSError):  # rejected
+                            client.sendall(request.encode())
+                    wait_until(lambda: status("GET", "/v1/kv/b/absent") == 404, WAIT, "the burst has passed")
+                    self.assertEqual(watch_status(), 503)
+                    wait_until(lambda: status("PUT", "/v1/kv/b/key", "v") in (201, 204), WAIT, "a write")
+                wait_until(lambda: watch_status() == 200, WAIT, "abandoned requests make room")
+
 
 class Memory(ProcessTest):
     def assert_within_bound(self, server, allowance=0):

@@ -109,7 +109,9 @@ TEST_CASE("a connection over the limit is told so") {
 TEST_CASE("requests that wait have their own limit, and leave the connections to others") {
   HttpServerOptions options;
   options.connections_max = 2;
-  options.is_waiting = [](const HttpHead& head) { return head.target.starts_with("/stream/"); };
+  options.waiting_limit = [](const HttpHead& head) {
+    return head.target.starts_with("/stream/") ? 3U : 0U;
+  };
   options.waiting_budget = ByteSemaphore(3);
   Fixture fixture(options);
   std::vector<std::unique_ptr<Raw>> waiting;

@@ -197,6 +197,36 @@ TEST_CASE("the quorum probe fails only on a node that is cut off", "[links]") {
   CHECK(linked.get(n1, "/readyz?quorum").status == 200);
 }
 
+TEST_CASE("a node that can connect to nobody leaves writes to other coordinators", "[links]") {
+  Linked linked;
+  for (const NodeId other : {n2, n3}) linked.cluster.network().filter(n1, other, 1h);
+  linked.pass(rerouting_time);
+  for (int key = 0; key < 20; ++key)
+    for (const char* const query : {"", "?consistency=strict"})
+      linked.must(n2, HttpMethod::put, "/v1/kv/plain/" + std::to_string(key) + query, "value");
+}
+
+TEST_CASE("a node that accepts no connections says so, and leaves service once it is behind",
+          "[links]") {
+  Linked linked;
+  for (const NodeId other : {n2, n3}) linked.cluster.network().filter(other, n1, 1h);
+  linked.pass(16s);
+  const auto names_fault = [&](NodeId at) {
+    return linked.overview(at)["advice"].dump().find("peer_port_blocked") != std::string::npos;
+  };
+  CHECK(names_fault(n1));
+  CHECK(linked.get(n1, "/readyz").status == 200);
+  linked.must(n2, HttpMethod::put, "/v1/buckets/other", {{"conflict", "lww"}});
+  linked.pass(5s);
+  CHECK(linked.get(n1, "/readyz").status == 503);
+  linked.cluster.network().heal();
+  linked.pass(5s);
+  CHECK(linked.get(n1, "/readyz?quorum").status == 200);
+  linked.cluster.network().isolate(n3);
+  linked.pass(20s);
+  for (const NodeId node : {n1, n2, n3}) CHECK_FALSE(names_fault(node));
+}
+
 TEST_CASE("the quorum probe passes with half of the members, and ignores staged ones", "[links]") {
   Linked linked(2);
   const NodeId staged = linked.cluster.add();

@@ -145,7 +145,10 @@ void run_seeds(const CampaignOptions& work, Topology topology, Outages outages =
     if (!findings.violations.empty()) ++failed;
   }
   if (replay) std::cout << checks.summary();
-  if (count >= 25 * static_cast<unsigned>(outages)) CHECK(Outage::shortcomings(checks, true) == "");
+  if (count < 25 * static_cast<unsigned>(outages)) return;
+  const std::string shortcomings = Outage::shortcomings(checks, true);
+  INFO(shortcomings);
+  CHECK(shortcomings.empty());
   if (count == 1) return;
   // A cluster that rejects everything has no anomalies either.
   for (const auto& entry : steps) {

@@ -51,6 +51,7 @@ TEST_CASE("the most lock waiters that a loop admits delay no write, renewal or g
   Stage stage;
   const Revision holder = stage.grant();
   std::vector<Revision> tokens;
+  tokens.reserve(16);
   for (int lock = 0; lock < 16; ++lock)
     tokens.push_back(must(stage.promptly(stage.acquire(std::to_string(lock), holder))).token);
   std::vector<Pending<LockGrant>> waiters;
@@ -63,8 +64,8 @@ TEST_CASE("the most lock waiters that a loop admits delay no write, renewal or g
   for (int round = 0; round < 10; ++round) {
     stage.sim.scheduler().run_for(200ms);
     CHECK(stage.promptly(stage.service().renew_lease(stage.target(), holder, {})).has_value());
-    Txn txn{.then = {{Operation::Kind::put, "key"}}};
-    CHECK(stage.promptly(stage.service().execute(stage.target(), std::move(txn))).has_value());
+    const Txn txn{.then = {{Operation::Kind::put, "key"}}};
+    CHECK(stage.promptly(stage.service().execute(stage.target(), txn)).has_value());
   }
   CHECK(stage.counters().terms == terms);
   CHECK(std::ranges::none_of(waiters, [](const auto& each) { return each->has_value(); }));
@@ -85,6 +86,21 @@ TEST_CASE("the most lock waiters that a loop admits delay no write, renewal or g
   stage.sim.scheduler().run_for(1s);
   CHECK(must(waiters[1]->value()).position == 0);
   CHECK(std::ranges::count_if(waiters, [](const auto& each) { return each->has_value(); }) == 2);
+}
+
+TEST_CASE("a wait for a lock fails on a node that is cut off, and keeps its place") {
+  Stage stage;
+  const Revision holder = stage.grant(), lease = stage.grant();
+  must(stage.promptly(stage.acquire("lock", holder)));
+  const Pending<LockGrant> waiter = stage.begin(stage.acquire("lock", lease));
+  stage.sim.scheduler().run_for(1s);
+  stage.sim.network().isolate(stage.at);
+  stage.sim.scheduler().run_for(11s);
+  REQUIRE(waiter->has_value());
+  CHECK(waiter->value().error().indeterminate);
+  stage.sim.network().heal();
+  stage.sim.scheduler().run_for(5s);
+  CHECK(must(stage.promptly(stage.service().show_lock(stage.target(), "lock"))).waiters == 1);
 }
 
 TEST_CASE("writes that wait for a quorum do not block the packets that complete it") {
@@ -116,8 +132,8 @@ TEST_CASE("a full foreground connection does not stop Raft") {
                                           world.loop(0).clock().now() + 4s));
   stage.sim.scheduler().run_for(100ms);
   stage.at = leader;
-  Txn txn{.then = {{Operation::Kind::put, "key"}}};
-  CHECK(stage.promptly(stage.service().execute(stage.target(), std::move(txn))).has_value());
+  const Txn txn{.then = {{Operation::Kind::put, "key"}}};
+  CHECK(stage.promptly(stage.service().execute(stage.target(), txn)).has_value());
   stage.sim.scheduler().run_for(6s);
   CHECK(stage.counters().terms == terms);
 }

@@ -72,7 +72,7 @@ struct Stage : ShardCluster {
     REQUIRE(std::ranges::all_of(watchers, [](const auto& each) { return each->open; }));
   }
   std::shared_ptr<Watcher> watch(NodeId at, Watcher watcher) {
-    const auto started = start(at, std::move(watcher));
+    auto started = start(at, std::move(watcher));
     await_open({started});
     return started;
   }

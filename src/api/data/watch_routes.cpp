@@ -71,6 +71,7 @@ class EventStream final : public HttpBodySource {
 
 Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration timeout) {
   const std::stop_callback on_shutdown(call.services.shutdown, [&source] { source.wake(); });
+  const std::stop_callback on_hangup(call.request.client_gone, [&source] { source.wake(); });
   const AccessWatch access(call, [&source] { source.wake(); });
   const ChangeBatch changes = co_await source.next(timeout);
   if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);

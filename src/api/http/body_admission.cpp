@@ -47,4 +47,8 @@ bool is_monitoring_request(const HttpHead& head) {
 
 bool is_watch_request(const HttpHead& head) { return head.target.starts_with("/v1/watch/"); }
 
+bool is_lock_request(const HttpHead& head) {
+  return head.method == HttpMethod::post && head.target.starts_with("/v1/locks/");
+}
+
 }  // namespace ouro::api

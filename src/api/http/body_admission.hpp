@@ -22,5 +22,7 @@ bool is_monitoring_request(const HttpHead& head);
 /// True for watches and long polls, which have a limit of their own instead of the one on
 /// connections.
 bool is_watch_request(const HttpHead& head);
+/// True for requests that may wait for a lock. They have such a limit too.
+bool is_lock_request(const HttpHead& head);
 
 }  // namespace ouro::api

@@ -77,6 +77,7 @@ Task<HttpResponse> acquire_lock(Call call) {
   if (!acquire) co_return problem_response(acquire.error(), call.asked);
   std::stop_source stop;
   const std::stop_callback on_shutdown(call.services.shutdown, [&stop] { stop.request_stop(); });
+  const std::stop_callback on_hangup(call.request.client_gone, [&stop] { stop.request_stop(); });
   const AccessWatch access(call, [&stop] { stop.request_stop(); });
   acquire->name = call.name.key;
   acquire->caller = strong_caller(call);

@@ -102,6 +102,7 @@ Task<Result<Message>> RelayPeers::call_through(Route route, PeerLane lane, Messa
 }
 
 Task<Message> RelayPeers::answer(NodeId from, Message request, Instant deadline) {
+  if (from != NodeId{}) ++requests_received_;
   if (is_wrapped(request.kind)) return answer_wrapped(from, std::move(request), deadline);
   return handler_->answer(from, std::move(request), deadline);
 }

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -45,6 +46,8 @@ class RelayPeers final : public Peers, private PeerHandler {
 
   /// Any thread.
   std::vector<Route> lasting_routes() const { return *lasting_.read(); }
+  /// From members, directly or relayed.
+  std::uint64_t requests_received() const { return requests_received_; }
 
   Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
                              Instant deadline) override;
@@ -90,6 +93,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   std::map<std::pair<NodeId, PeerLane>, Load> forwarded_;  // by origin; no empty loads
   Published<std::vector<Route>> lasting_;
   std::unique_ptr<Timer> timer_;
+  std::uint64_t requests_received_ = 0;
   bool closing_ = false;
   Nursery nursery_;  // last: its tasks use the members above
 };

@@ -60,6 +60,10 @@ std::vector<Route> RelayWorld::lasting_routes() const {
   return loops_.back()->peers().lasting_routes();
 }
 
+std::uint64_t RelayWorld::control_requests() const {
+  return loops_.back()->peers().requests_received();
+}
+
 Loop& RelayWorld::loop(std::size_t index) {
   check(index + 1 < loops_.size());
   return *loops_[index];

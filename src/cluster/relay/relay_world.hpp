@@ -30,6 +30,8 @@ class RelayWorld final : public World {
   void set_feature_level(std::uint32_t level);
   /// The control loop's routes around links that stay broken, sorted by target. Any thread.
   std::vector<Route> lasting_routes() const;
+  /// How many requests of members the control loop has received. On that loop.
+  std::uint64_t control_requests() const;
   /// For code that checks addresses. It must not call serve() or set_addresses() there.
   World& direct() { return direct_; }
 

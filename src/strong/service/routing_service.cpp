@@ -158,6 +158,7 @@ class RoutingService final : public LoopService {
   Task<Outcome<LockGrant>> await_lock(Target target, LockGrant grant, Instant until,
                                       std::stop_token stop) {
     Clock& clock = client_.clock();
+    Instant heard_at = clock.now();
     while (grant.position != 0 && !stop.stop_requested() && !client_.closed()) {
       const Instant now = clock.now();
       if (now >= until) break;
@@ -174,11 +175,18 @@ class RoutingService final : public LoopService {
       const Outcome<LockGrant> latest = co_await call<LockGrant>(std::move(request));
       if (latest) {
         grant = *latest;
+        heard_at = clock.now();
         continue;
       }
       if (!latest.error().retryable()) co_return latest;
       // The place is logged, so a shard that is unavailable or full leaves the request queued.
       const bool full = latest.error().code == FailureCode::overloaded;
+      if (full) heard_at = clock.now();
+      if (clock.now() - heard_at >= feed_silence_max)
+        co_return Failure{FailureCode::timeout,
+                          "this node cannot learn whether the lock was granted; the lease keeps "
+                          "its place: repeat the request, on another node if possible",
+                          true};
       const Instant retry_at =
           std::max(clock.now() + lock_wait_retry_pause, full ? now + slice : now + pause);
       co_await sleep_until(clock, std::min(until, retry_at));

@@ -143,7 +143,7 @@ class OpenFiles(ProcessTest):
                         with contextlib.suppress(OSError):  # rejected
                             client.sendall(request.encode())
                     wait_until(lambda: status("GET", "/v1/kv/b/absent") == 404, WAIT, "the burst has passed")
-                    self.assertEqual(watch_status(), 503)
+                    wait_until(lambda: watch_status() == 503, WAIT, "the limit is reached")
                     wait_until(lambda: status("PUT", "/v1/kv/b/key", "v") in (201, 204), WAIT, "a write")
                 wait_until(lambda: watch_status() == 200, WAIT, "abandoned requests make room")
 

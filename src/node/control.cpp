@@ -172,6 +172,8 @@ Task<Status> Control::wait_for_view(const bool& closing) {
 void Control::adopt(const cluster::State& state) {
   adopt_founding(state.founding_id);
   parts_.world.set_feature_level(state.feature_level);
+  if (cluster::becomes_guarded(std::exchange(level_, state.feature_level), state.feature_level))
+    nursery_.spawn(commit_meta(cluster::identity_update(system_table, parts_.identity, level_)));
 }
 
 void Control::adopt_founding(std::uint64_t founding) {
@@ -183,7 +185,7 @@ void Control::adopt_founding(std::uint64_t founding) {
 Task<void> Control::announce_founding() {
   // Renaming cannot fail, and a lost write is made up for from the log or by the next probe.
   static_cast<void>(co_await parts_.world.start_peers(peer_identity_of(parts_.identity)));
-  co_await commit_meta(cluster::founding_update(system_table, parts_.identity));
+  co_await commit_meta(cluster::identity_update(system_table, parts_.identity, level_));
 }
 
 void Control::serve(kv::TransferHomes& homes) {
@@ -423,9 +425,7 @@ Task<void> Control::remember_refusal(std::string why) {
 Task<void> Control::commit_meta(engine::Batch batch) {
   auto start = [&](Reply<bool> reply) {
     const auto done = std::make_shared<Reply<bool>>(std::move(reply));
-    const auto ended = [done](const Result<engine::Sequence>& written) {
-      (*done)(written.has_value());
-    };
+    const auto ended = [done](const auto& written) { (*done)(written.has_value()); };
     if (!parts_.storage.meta->commit(std::move(batch), engine::Durability::disk, ended))
       (*done)(false);
   };

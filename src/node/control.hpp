@@ -6,6 +6,7 @@
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
 #include "cluster/state/identity.hpp"
+#include "cluster/state/level_guard.hpp"
 #include "cluster/steward.hpp"
 #include "kv/hints/hint_reader.hpp"
 #include "kv/replica/view_fence.hpp"
@@ -132,8 +133,9 @@ class Control final : private PeerHandler {
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
-  bool refused_ = false;  // this run was, or somebody was told that it is none of theirs
-  bool checked_ = false;  // the check at the start has passed
+  bool refused_ = false;     // this run was, or somebody was told that it is none of theirs
+  bool checked_ = false;     // the check at the start has passed
+  std::uint32_t level_ = 0;  // the feature level of the last state that was adopted
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "cluster/state/boot_numbers.hpp"
+#include "cluster/state/level_guard.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -15,6 +16,8 @@ namespace {
 constexpr std::uint8_t identity_format = 2;
 /// Adds the founding id. Release 0.1.0 rejects it, and so cannot run in a cluster that has one.
 constexpr std::uint8_t founded_identity_format = 3;
+/// The same fields, from guarded_level on.
+constexpr std::uint8_t guarded_identity_format = 4;
 constexpr std::uint8_t contacts_format = 1;
 constexpr std::uint8_t boots_format = 1;
 constexpr std::size_t contacts_max = 10'000;
@@ -26,26 +29,28 @@ const std::string refused_key = "refused";
 // In the clocks table of the data database, whose other keys begin with other letters.
 const std::string mark_key = "instance";
 
-std::string encode(const Identity& identity) {
+std::string encode(const Identity& identity, bool guarded = false) {
+  std::uint8_t format = identity.founding != 0 ? founded_identity_format : identity_format;
+  if (guarded) format = guarded_identity_format;
   std::string bytes;
-  put_fixed(bytes, identity.founding != 0 ? founded_identity_format : identity_format);
+  put_fixed(bytes, format);
   put_fixed(bytes, identity.cluster);
   put_fixed(bytes, identity.hash_seed);
   put_fixed(bytes, to_integer(identity.node));
   put_fixed(bytes, identity.instance);
   put_fixed(bytes, identity.boot);
-  if (identity.founding != 0) put_fixed(bytes, identity.founding);
+  if (format >= founded_identity_format) put_fixed(bytes, identity.founding);
   return bytes;
 }
 
 Result<Identity> decode(std::string_view bytes) {
   Reader reader(bytes);
   const auto version = reader.fixed<std::uint8_t>();
-  if (reader.ok() && version != identity_format && version != founded_identity_format)
+  if (reader.ok() && (version < identity_format || version > guarded_identity_format))
     return Error{ErrorCode::unsupported,
                  "the data directory's identity has format " + std::to_string(version) +
-                     " and this build reads " + std::to_string(identity_format) + " and " +
-                     std::to_string(founded_identity_format) +
+                     " and this build reads " + std::to_string(identity_format) + " to " +
+                     std::to_string(guarded_identity_format) +
                      ": start the version of ouro that created it, or choose another --data-dir"};
   Identity identity;
   identity.cluster = reader.fixed<std::uint64_t>();
@@ -53,7 +58,7 @@ Result<Identity> decode(std::string_view bytes) {
   identity.node = NodeId(reader.fixed<std::uint32_t>());
   identity.instance = reader.fixed<std::uint64_t>();
   identity.boot = reader.fixed<std::uint32_t>();
-  if (version == founded_identity_format) identity.founding = reader.fixed<std::uint64_t>();
+  if (version >= founded_identity_format) identity.founding = reader.fixed<std::uint64_t>();
   if (!reader.finished())
     return Error{ErrorCode::corruption, "the data directory's identity record is corrupt"};
   return identity;
@@ -199,6 +204,14 @@ Status forget_refusal(engine::Db& meta, engine::TableId system) {
   engine::Batch batch;
   batch.remove(system, refused_key);
   return commit_rows(meta, std::move(batch));
+}
+
+engine::Batch identity_update(engine::TableId system, const Identity& identity,
+                              std::uint32_t feature_level) {
+  if (feature_level < guarded_level) return founding_update(system, identity);
+  engine::Batch batch;
+  batch.put(system, identity_key, encode(identity, true));
+  return batch;
 }
 
 Status skip_runs(engine::Db& meta, engine::TableId system, Boot count) {

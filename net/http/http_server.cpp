@@ -97,8 +97,7 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
     if (std::exchange(shared_->finishing, true)) return;
     const std::vector<HttpConnection*> open = shared_->open;
     for (HttpConnection* connection : open) connection->finish();
-    // Who has connected already would be turned away by the system together with the listener.
-    admit_backlog(SIZE_MAX);
+    admit_all();
     handshakes_.expire_silent_at(shared_->clock.now() + last_call);
     error_code ignored;
     acceptor_.close(ignored);
@@ -117,9 +116,6 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
   HttpConnections& shared() { return *shared_; }
 
  private:
-  /// With one for each turn of a busy loop, a probe would wait for a turn per connection before it.
-  static constexpr std::size_t accepts_per_turn = 256;
-
   void accept() {
     acceptor_.async_accept(
         [self = shared_from_this()](const error_code& error, tcp::socket socket) {
@@ -136,15 +132,15 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
             return;
           }
           self->admit(std::move(socket));
-          self->admit_backlog(accepts_per_turn);
           self->accept();
         });
   }
 
-  void admit_backlog(std::size_t most) {
+  /// Who has connected already would be turned away by the system together with the listener.
+  void admit_all() {
     error_code error;
     acceptor_.non_blocking(true, error);
-    for (; !error && most > 0; --most) {
+    while (!error) {
       tcp::socket socket(acceptor_.get_executor());
       acceptor_.accept(socket, error);
       if (!error) admit(std::move(socket));

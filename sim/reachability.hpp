@@ -22,7 +22,7 @@ class Reachability {
   /// them may coordinate a write.
   bool reaches_quorum(NodeId from, std::span<const NodeId> replicas) const;
   /// Whether each Raft group, given by its voters, can elect a leader, and `from` and these leaders
-  /// reach each other whoever is elected. A leader needs direct links to a majority.
+  /// reach each other for any outcome. A leader needs direct links to a majority.
   bool reaches_leaders(NodeId from, const std::vector<std::vector<NodeId>>& groups) const;
 
  private:

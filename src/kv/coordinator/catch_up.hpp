@@ -11,7 +11,7 @@ namespace ouro::kv {
 /// Merges into this node's replica what others hold of the key, until a majority of the replicas,
 /// this one among them, have told; with Lookup::reachable fewer if no more can be reached. Where
 /// some cannot, those that stand in for them are asked as well. Equal digests cost no data. Returns
-/// the contexts of those that told. Nobody waits for it after `deadline`.
+/// the contexts of the responses. It returns by `deadline`.
 /// Failures quorum_not_met, timeout: too few answered; nothing was written by anybody's order.
 Task<Outcome<DotSet>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
                                Instant deadline);

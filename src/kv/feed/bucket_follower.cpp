@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 constexpr Duration contact_check_interval = 500ms;
 // A client that polls finds the follower again with its next request.
 constexpr Duration follower_linger = 5s;
-// A pass costs about the same for one write in an arc as for many. While nobody wants the writes,
+// A pass costs about the same for one write in an arc as for many. While the writes are unwatched,
 // passes are therefore spaced by the number of arcs that they read.
 constexpr Duration rest_per_arc = 1ms;
 constexpr Duration rest_max = 250ms;

@@ -51,13 +51,13 @@ struct ArcReport {
 class ChangeSink {
  public:
   virtual ~ChangeSink() = default;
-  /// The state of a key that nobody wants is not read, and its changes are passed over.
+  /// The state of an unwatched key is not read, and its changes are skipped.
   virtual bool wants(std::string_view key) const = 0;
   virtual void report(ArcReport report) = 0;
 };
 
-/// Keeps for each of its arcs the clock that it has reported. It asks all replicas, whoever they
-/// are by then, for the keys of the writes that are not in that clock, and then reads the state of
+/// Keeps for each of its arcs the clock that it has reported. It asks all current replicas
+/// for the keys of the writes that are not in that clock, and then reads the state of
 /// those keys. For use on the context's loop, with one read_some() at a time.
 class ChangeReader {
  public:

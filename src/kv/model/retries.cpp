@@ -95,7 +95,7 @@ std::vector<Receipt> missing_receipts(const std::vector<Sibling>& live,
                                       const std::vector<Sibling>& replaced, std::uint64_t now) {
   std::vector<Receipt> missing;
   for (const Sibling& value : replaced) {
-    // Whoever made the value's own receipt had the value, and took over all that it carried.
+    // A write that has the value's own receipt had the value, and took over its receipts.
     const auto knows = [&](const Sibling& by) { return has_receipt_of(by.receipts, value.dot); };
     if (end_of_remains(value) > now && std::ranges::none_of(live, knows))
       append_receipts(value, true, now, missing);

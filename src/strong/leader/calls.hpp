@@ -22,7 +22,7 @@ class Calls {
   CallHandle open(Respond respond, std::size_t size, Instant now, Instant deadline);
   /// Whether open calls take up so much memory that new work should be refused.
   bool full() const;
-  /// The call waits for a change or a lock, and no longer counts toward full(). Whoever keeps such
+  /// The call waits for a change or a lock, and no longer counts toward full(). The holder of such
   /// calls bounds their number.
   void park(CallHandle call);
 

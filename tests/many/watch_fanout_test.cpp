@@ -106,13 +106,14 @@ struct Watched {
     return (**done)->etag;
   }
 
-  /// The traffic of the whole cluster while it takes 20 writes.
+  /// The traffic of the whole cluster while it takes 20 writes. They are so far apart that none is
+  /// reported between two long polls, which would then resume behind the follower and read.
   std::uint64_t bytes_for_writes(const std::string& stem) {
     run_for(2s);
     const std::uint64_t before = cluster.network().bytes_sent();
     for (int i = 0; i < 20; ++i) {
       put(stem + std::to_string(i));
-      run_for(100ms);
+      run_for(400ms);
     }
     run_for(1s);
     return cluster.network().bytes_sent() - before;

@@ -51,11 +51,14 @@ class Readiness {
     if (told != Instant{})
       return now - std::max(told, served_.load()) >= time_to_turn || now - told >= patience;
     const Duration interval = std::min<Duration>(interval_.load(), std::chrono::seconds(10));
-    return now - asked_.load() > 2 * interval;
+    const Duration lateness = interval == Duration{} ? interval : std::max(interval, lateness_min);
+    return now - asked_.load() > interval + lateness;
   }
 
  private:
-  static constexpr Duration time_to_turn = std::chrono::milliseconds(100);
+  static constexpr Duration time_to_turn = std::chrono::milliseconds(500);
+  /// A prober with a short interval can miss several on a busy machine.
+  static constexpr Duration lateness_min = std::chrono::seconds(1);
   static constexpr Duration patience = std::chrono::seconds(3);
 
   std::vector<std::string> blocking_faults() const {

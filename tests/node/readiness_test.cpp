@@ -24,7 +24,7 @@ TEST_CASE("who asks regularly is waited for until it was told") {
   readiness.problems(start + 15s);
   CHECK_FALSE(readiness.was_told(start + 15s));  // its clients are still on their way here
   readiness.problems(start + 15s + 50ms);
-  CHECK(readiness.was_told(start + 15s + 100ms));
+  CHECK(readiness.was_told(start + 15s + 500ms));
 }
 
 TEST_CASE("clients that still come are served on, but not for ever") {
@@ -33,8 +33,8 @@ TEST_CASE("clients that still come are served on, but not for ever") {
   readiness.retire();
   readiness.problems(start + 300ms);
   readiness.served(start + 390ms);  // sent here before all of the balancer knew
-  CHECK_FALSE(readiness.was_told(start + 450ms));
-  CHECK(readiness.was_told(start + 490ms));
+  CHECK_FALSE(readiness.was_told(start + 850ms));
+  CHECK(readiness.was_told(start + 890ms));
   for (Duration later = 500ms; later < 10s; later += 50ms) readiness.served(start + later);
   CHECK(readiness.was_told(start + 10s));
 }
@@ -46,6 +46,7 @@ TEST_CASE("nobody is waited for where nobody asks, or not any more") {
   Readiness polled;
   for (int i = 0; i < 3; ++i) polled.problems(start + i * 50ms);
   polled.retire();
+  CHECK_FALSE(polled.was_told(start + 1s));
   CHECK(polled.was_told(start + 5s));
 }
 

@@ -1,5 +1,7 @@
 #include "net/os/process_resources.hpp"
 
+#include "base/hash.hpp"
+
 #include <dirent.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -42,6 +44,13 @@ std::uint64_t open_descriptors() {
 }
 
 }  // namespace
+
+std::uint64_t monotonic_clock_id() {
+  std::string boot, offsets;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
+  std::getline(std::ifstream("/proc/self/timens_offsets"), offsets, '\0');
+  return boot.empty() ? 0 : hash64(offsets, hash64(boot));
+}
 
 Resources process_resources(const std::string& directory) {
   Resources found;

@@ -21,6 +21,7 @@
 #include "cli/watchdog.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
+#include "net/os/process_resources.hpp"
 #include "net/os/signals.hpp"
 #include "net/peer/host_addresses.hpp"
 #include "node/node.hpp"
@@ -386,6 +387,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   };
   node::NodeConfig told = node_config(config);
   told.spans = &spans;
+  told.machine_boot = net::monotonic_clock_id();
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };

@@ -248,7 +248,7 @@ class Node::Impl {
                                       identity_->node},
                     config_);
     strong_.emplace(StrongSupervisor::Parts{world_, storage_, config_, control_->metadata(),
-                                            *administration_, identity_->node,
+                                            *administration_, identity_->node, *time_,
                                             [this](engine::Db& db) {
                                               scrub_->add({"strong", db});
                                             }});

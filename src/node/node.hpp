@@ -86,6 +86,9 @@ struct NodeConfig {
   std::vector<std::string> http_names;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
 
+  /// Differs for each boot of the machine, within which the monotonic clock runs on. 0: unknown.
+  std::uint64_t machine_boot = 0;
+
   std::size_t memory_bytes = std::size_t{512} << 20;  ///< Of the data engine, all told.
   std::size_t memtable_bytes = std::size_t{64} << 20;
   /// How fast what is on disk is read over again in search of damage; 0: never.

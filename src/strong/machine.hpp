@@ -34,7 +34,7 @@ using cluster::Era;
 using Ticket = std::uint64_t;
 
 /// Of the changes in one write(), counting 16 bytes extra for each.
-constexpr std::size_t write_size_max = std::size_t{8} << 20;
+constexpr std::size_t write_size_max = std::size_t{10} << 20;
 /// Of a request to a leader, and of its response.
 constexpr std::size_t call_size_max = std::size_t{16} << 20;
 
@@ -70,6 +70,16 @@ struct TermFacts {
   std::uint64_t term = 0;
   Era era = 0;            ///< At least that of every earlier term. A new era begins a new term.
   Era recovered_era = 0;  ///< Of the bucket's last forced recovery; 0 if there was none.
+  /// Identifies the origin of Leadership::now(): this node and the boot of its machine. 0: unknown.
+  std::uint64_t boot = 0;
+  /// At least this much time has passed between the last write of an earlier term and this term.
+  Duration since_write{};
+};
+
+/// The cluster's wall time. See kv::TimeSpan.
+struct WallReading {
+  WallTime latest = 0;
+  WallTime steady = 0;  ///< 0: there is none yet.
 };
 
 /// Receives the response to a request. Errors that mean "certainly not applied": not_leader (the
@@ -87,6 +97,12 @@ class Leadership {
   virtual const cluster::BucketProperties& properties() const = 0;
   /// Monotonic.
   virtual Instant now() const = 0;
+  /// For how long the shard has had a leader with a majority since the last write of an earlier
+  /// term. It never decreases, and never exceeds the time that has passed since that write.
+  virtual Duration served() const = 0;
+  virtual WallReading wall() const = 0;
+  /// Of the cluster, as far as this node knows. It never decreases.
+  virtual std::uint32_t feature_level() const = 0;
   virtual std::shared_ptr<const Rows> rows() const = 0;
 
   /// Logs `changes` atomically, after all earlier ones. They are never refused, and are lost only
@@ -126,6 +142,8 @@ class ShardMachine {
   virtual void applied(Ticket ticket) = 0;
   /// Every 50 ms.
   virtual void tick() = 0;
+  /// The leadership is about to be handed over: logs what the successor should know.
+  virtual void checkpoint() = 0;
   /// The term is over. Writes from here on are ignored; responses are still delivered.
   virtual void stop() = 0;
 

@@ -43,8 +43,9 @@ std::string_view name(FailureCode code) {
                                        "timeout",
                                        "no_space",
                                        "storage",
-                                       "quorum_not_met"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::quorum_not_met));
+                                       "quorum_not_met",
+                                       "expiry_unconfirmed"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::expiry_unconfirmed));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

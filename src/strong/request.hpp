@@ -24,6 +24,11 @@ constexpr std::size_t txn_read_size_max = std::size_t{2} << 20;
 constexpr std::size_t txn_write_size_max = std::size_t{2} << 20;
 /// Bytes of all keys, values and metadata in a request, both branches included.
 constexpr std::size_t txn_request_size_max = std::size_t{6} << 20;
+/// Ranges in a transaction, counting its compares and both branches.
+constexpr std::size_t txn_ranges_max = 16;
+/// Keys in all ranges of a transaction, and the bytes of those keys.
+constexpr std::size_t txn_range_keys_max = 4096;
+constexpr std::size_t txn_range_key_bytes_max = std::size_t{512} << 10;
 constexpr std::uint64_t lease_ttl_seconds_max = 86'400;
 constexpr std::size_t lease_keys_max = 1000;
 constexpr std::size_t lease_locks_max = 1000;
@@ -65,6 +70,7 @@ enum class FailureCode : std::uint8_t {
   no_space,              ///< 507
   storage,               ///< A row could not be read: an I/O error or corruption.
   quorum_not_met,        ///< 503: a watch cannot learn of changes. No leader sends it.
+  expiry_unconfirmed,    ///< 503: a key is past its expiry, which cannot be logged yet.
 };
 
 /// The name of the enumerator.
@@ -104,9 +110,18 @@ struct EtagList {
   std::vector<Revision> etags{};
 };
 
+/// The keys that have `prefix` and lie between `start` and `end`.
+struct TxnRange {
+  std::string prefix{};
+  std::string start{};  ///< Inclusive; empty: from the first key.
+  std::string end{};    ///< Exclusive; empty: to the last key.
+};
+
 struct Compare {
-  enum class Target : std::uint8_t { etag, value, exists, number };
-  /// The four orderings are for `number` only.
+  /// A key has the first four. A range has `etag` (RangeResult::etag), `exists` (any key does) and
+  /// `count`.
+  enum class Target : std::uint8_t { etag, value, exists, number, count };
+  /// The four orderings are for `number` and `count` only.
   enum class Op : std::uint8_t { equal, not_equal, less, less_equal, greater, greater_equal };
 
   std::string key{};
@@ -115,7 +130,8 @@ struct Compare {
   Revision etag = 0;  ///< 0 equals no ETag.
   SharedBytes value{};
   bool exists = true;
-  std::int64_t number = 0;  ///< An absent key counts as 0.
+  std::int64_t number = 0;          ///< Or the count. An absent key counts as 0.
+  std::optional<TxnRange> range{};  ///< In place of `key`, which is then empty.
 };
 
 struct Operation {
@@ -126,11 +142,13 @@ struct Operation {
   SharedBytes value{};         ///< put, append
   std::string content_type{};  ///< put; append and add if they create the key
   std::string meta{};          ///< put: opaque, as kv::Put::meta
-  /// put. 0: never expires. Default: the bucket's, which also applies if append or add creates the
-  /// key.
+  /// put; append and add if they create the key. 0: never expires. Default: the bucket's.
   std::optional<std::uint64_t> ttl_seconds{};
   std::optional<Revision> lease{};  ///< put: attaches the key. A put without it detaches.
   std::int64_t by = 0;              ///< add
+  std::optional<TxnRange> range{};  ///< get, remove: in place of `key`, which is then empty.
+  bool keys_only = false;           ///< get of a range: returns no values and no metadata.
+  bool keep_ttl = false;            ///< put: a key that exists keeps its expiry.
 };
 
 /// Every request for keys. A GET, PUT, DELETE or add is a transaction with one operation in `then`.
@@ -157,11 +175,26 @@ struct Value {
   Revision lease = 0;        ///< 0: none.
 };
 
+struct Listed {
+  std::string key{};
+  Value value{};  ///< `bytes` is empty unless values were requested.
+  std::uint64_t size = 0;
+};
+
+struct RangeResult {
+  std::uint64_t count = 0;  ///< Of the keys that were read or deleted.
+  /// get: a digest of the keys and their ETags, which changes with any write to the range. Unlike
+  /// the ETags of a key, these are not ordered.
+  Revision etag = 0;
+  std::vector<Listed> items{};  ///< get: in key order, without `size`.
+};
+
 struct OperationResult {
   Operation::Kind kind = Operation::Kind::get;
   bool existed = false;  ///< Before the operation.
   /// get: everything, if it existed. add: `etag` and `bytes`. put, append: `etag`. remove: nothing.
   Value value{};
+  std::optional<RangeResult> range{};  ///< In place of `value`, if the operation has a range.
 };
 
 struct TxnResult {
@@ -208,12 +241,6 @@ struct List {
   std::string cursor{};   ///< Of the previous page. Prefix, range and `snapshot` must not change.
 };
 
-struct Listed {
-  std::string key{};
-  Value value{};  ///< `bytes` is empty unless values were requested.
-  std::uint64_t size = 0;
-};
-
 struct Listing {
   std::vector<Listed> items{};  ///< In key order. A page may be short or empty and not be the last.
   bool more = false;
@@ -222,12 +249,25 @@ struct Listing {
   std::string since{};  ///< Snapshot lists of watched buckets: the cut's watch cursor for `prefix`.
 };
 
+struct Watch {
+  std::string prefix{};
+  /// "now", "0" (the keys of one cut, then the changes after it) or a cursor for the same prefix.
+  std::string since{};
+  bool values = false;  ///< Changes carry the values that they wrote.
+};
+
+struct EventValue {
+  std::string content_type{};
+  SharedBytes bytes{};
+};
+
 struct Change {
   std::string key{};
   bool exists = true;  ///< False for a delete or an expiry.
   Revision etag = 0;   ///< 0 unless it exists.
   /// Set on the last event of a shard's part of a transaction: resumes after this event.
   std::string cursor{};
+  std::optional<EventValue> value{};  ///< If it exists and values were requested.
 };
 
 }  // namespace ouro::strong

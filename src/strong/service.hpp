@@ -57,7 +57,7 @@ class Service {
                                            Caller caller) = 0;
   virtual Task<Outcome<Lease>> renew_lease(Target target, Revision lease, Caller caller) = 0;
   virtual Task<Outcome<Lease>> show_lease(Target target, Revision lease) = 0;
-  /// Succeeds once the lease's keys are deleted.
+  /// Succeeds once none of the lease's keys is visible.
   virtual Task<Outcome<void>> revoke_lease(Target target, Revision lease, Caller caller) = 0;
 
   /// Fails with overloaded if it would have to wait and too many requests of this loop do.
@@ -71,10 +71,8 @@ class Service {
 
   virtual Task<Outcome<Listing>> list(Target target, List list) = 0;
 
-  /// `since` is "now", "0" (the keys of one cut, then the changes after it) or a cursor for the
-  /// same prefix. The deadline applies to this call only. The service outlives the feed.
-  virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, std::string prefix,
-                                                     std::string since) = 0;
+  /// The deadline applies to this call only. The service outlives the feed.
+  virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) = 0;
 };
 
 }  // namespace ouro::strong

@@ -42,7 +42,7 @@ class LiteralService final : public strong::Service {
     asked.push_back(std::move(list));
     co_return pages.at(asked.size() - 1);
   }
-  Task<Outcome<std::unique_ptr<strong::Feed>>> watch(Target, std::string, std::string) override {
+  Task<Outcome<std::unique_ptr<strong::Feed>>> watch(Target, strong::Watch) override {
     co_return std::unique_ptr<strong::Feed>(std::make_unique<LiteralStrongFeed>(batches));
   }
 

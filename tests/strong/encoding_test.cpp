@@ -34,6 +34,23 @@ TEST_CASE("rows have the bytes of format 1") {
   CHECK(hex(to_bytes(EventRow{1, {{"A", 2}}})) == "0101014102");
 }
 
+TEST_CASE("a row or request has format 2 only if it uses one of its members") {
+  const StateRow state{1, 2, 3, 4, 5, true, {6, 7, 8, 9, true}, true, 10};
+  CHECK(hex(to_bytes(state)) == "80000102030405010607080901010a");
+  CHECK(from_bytes<StateRow>(SharedBytes(to_bytes(state))).value().anchor.boot_origin == 9);
+  CHECK(format_of_state_row(to_bytes(state)) == 1);
+  CHECK(hex(to_bytes(HoldRow{{1, 2, 3, 4}, 5, {{}, "", {{{"A", "B"}, true, false}}}})) ==
+        "80000102030405000001014101420100");
+  CHECK(hex(to_bytes(ValueRow{1, {{"t", SharedBytes(std::string("v"))}}})) == "010101740176");
+
+  Txn txn = txn_of({put_op("key", "value")});
+  CHECK(encode_shard_request(TxnCall{txn}).view().front() == 1);
+  txn.then[0].keep_ttl = true;
+  const SharedBytes bytes = encode_shard_request(TxnCall{txn});
+  CHECK(bytes.view().front() == 2);
+  CHECK(std::get<TxnCall>(decode_shard_request(bytes).value()).txn.then.at(0).keep_ttl);
+}
+
 TEST_CASE("a request is refused if it is truncated, extended or of another version") {
   Txn txn = txn_of({put_op("key", "value"), add_op("n", -5)});
   txn.fence = Fence{"lock", 7};
@@ -45,6 +62,7 @@ TEST_CASE("a request is refused if it is truncated, extended or of another versi
   for (std::size_t size = 0; size < bytes.size(); ++size) CHECK(!decoded(bytes.substr(0, size)));
   CHECK(!decoded(bytes + '\0'));
   CHECK(!decoded('\2' + bytes.substr(1)));
+  CHECK(!decoded('\3' + bytes.substr(1)));
 }
 
 TEST_CASE("only errors that rule out an effect become definite failures") {

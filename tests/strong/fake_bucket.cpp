@@ -6,8 +6,12 @@
 
 namespace ouro::strong::fake {
 
-FakeBucket::FakeBucket(unsigned shards, bool watch)
-    : layout_{"b", "", 7, shards}, faults_(shards), leaders_(shards), deposed_(shards) {
+FakeBucket::FakeBucket(unsigned shards, bool watch, Surroundings surroundings)
+    : around(surroundings),
+      layout_{"b", "", 7, shards},
+      faults_(shards),
+      leaders_(shards),
+      deposed_(shards) {
   properties.watch = watch;
   for (unsigned shard = 0; shard < shards; ++shard) replace(shard, {});
   settle();
@@ -34,7 +38,7 @@ bool FakeBucket::quiescent() const {
 
 Awaited FakeBucket::post(unsigned shard, const ShardRequest& request, Duration timeout) {
   auto awaited = std::make_shared<std::optional<ShardResponse>>();
-  open(nullptr, shard, encode_shard_request(request), now_ + timeout,
+  open(nullptr, shard, encode_shard_request(request), around.now + timeout,
        [awaited](const Result<SharedBytes>& result) { *awaited = decode_shard_response(result); });
   return awaited;
 }
@@ -89,26 +93,26 @@ void FakeBucket::settle() {
 }
 
 void FakeBucket::tick() {
-  now_ += std::chrono::milliseconds(50);
+  around.now += std::chrono::milliseconds(50);
   for (const std::vector<FakeTerm*>* terms : {&leaders_, &deposed_})
-    for (const FakeTerm* term : *terms)
-      if (term != nullptr) term->machine()->tick();
+    for (FakeTerm* term : *terms)
+      if (term != nullptr) term->tick();
   std::erase_if(open_, [](const auto& exchange) { return !exchange->done; });
   const std::vector<std::shared_ptr<Exchange>> waiting = open_;  // callbacks open more
   for (const auto& exchange : waiting)
-    if (exchange->deadline <= now_) finish(*exchange, Error{ErrorCode::timeout, "timed out"});
+    if (exchange->deadline <= around.now) finish(*exchange, Error{ErrorCode::timeout, "timed out"});
 }
 
 void FakeBucket::advance(Duration time) {
   settle();
-  for (const Instant until = now_ + time; now_ < until;) {
+  for (const Instant until = around.now + time; around.now < until;) {
     tick();
     settle();
   }
 }
 
 void FakeBucket::depose(unsigned shard, std::size_t survivors) {
-  replace(shard, leaders_[shard]->depose(survivors));
+  replace(shard, leaders_[shard]->depose(survivors), true);
 }
 
 void FakeBucket::stop_deposed(unsigned shard) {
@@ -120,18 +124,26 @@ void FakeBucket::change_leader(unsigned shard, std::size_t survivors) {
   stop_deposed(shard);
 }
 
-void FakeBucket::replace(unsigned shard, RowMap rows) {
+void FakeBucket::restart(unsigned shard, Duration downtime) {
+  skip(downtime);
+  replace(shard, leaders_[shard]->depose(0));
+  stop_deposed(shard);
+}
+
+void FakeBucket::replace(unsigned shard, RowMap rows, bool followed) {
+  const Duration since_write = followed ? leaders_[shard]->since_write() : Duration();
+  const Duration served = followed ? leaders_[shard]->served_since_write() : Duration();
   stop_deposed(shard);
   deposed_[shard] = leaders_[shard];
   if (deposed_[shard] != nullptr) deposed_[shard]->depose(0);
-  const TermFacts facts{layout_.bucket,    1,    shard,         layout_.shards, layout_.hash_seed,
-                        terms_.size() + 1, era_, recovered_era_};
+  const TermFacts facts{layout_.bucket,    1,    shard,          layout_.shards, layout_.hash_seed,
+                        terms_.size() + 1, era_, recovered_era_, around.boot,    since_write};
   const auto send = [this](const FakeTerm& from, unsigned to, SharedBytes bytes, Instant deadline,
                            Respond done) {
     open(&from, to, std::move(bytes), deadline, std::move(done));
   };
   terms_.push_back(std::make_unique<FakeTerm>(
-      FakeTerm::Parts{facts, properties, now_, faults_[shard], send}, std::move(rows)));
+      FakeTerm::Parts{facts, properties, around, served, faults_[shard], send}, std::move(rows)));
   leaders_[shard] = terms_.back().get();
 }
 

@@ -26,7 +26,7 @@ class FakeBucket {
     ShardRequest request{};
   };
 
-  explicit FakeBucket(unsigned shards, bool watch = false);
+  explicit FakeBucket(unsigned shards, bool watch = false, Surroundings surroundings = {});
   FakeBucket(const FakeBucket&) = delete;
   FakeBucket& operator=(const FakeBucket&) = delete;
 
@@ -59,15 +59,17 @@ class FakeBucket {
   /// Ticks and settles repeatedly.
   void advance(Duration time);
   /// Time passes, but no leader notices.
-  void skip(Duration time) { now_ += time; }
+  void skip(Duration time) { around.now += time; }
 
   /// The old leader goes on, unaware, until stop_deposed() or the next change.
   void depose(unsigned shard, std::size_t survivors);
   void stop_deposed(unsigned shard);
   /// Both at once.
   void change_leader(unsigned shard, std::size_t survivors = 0);
-  /// Starts a new term from `rows`.
-  void replace(unsigned shard, RowMap rows);
+  /// All replicas of the shard lose their memory, and are down for `downtime`.
+  void restart(unsigned shard, Duration downtime);
+  /// Starts a new term from `rows`. If `followed`, its leader was a follower of the last one.
+  void replace(unsigned shard, RowMap rows, bool followed = false);
   /// A forced recovery, in which shard `lost` starts empty.
   void recover(std::optional<unsigned> lost);
   /// Loses a message, if there is one in the network.
@@ -78,6 +80,7 @@ class FakeBucket {
   /// Every request that one shard has sent to another.
   std::vector<Sent> history;
   cluster::BucketProperties properties;
+  Surroundings around;
 
  private:
   struct Exchange {
@@ -99,7 +102,6 @@ class FakeBucket {
   static void finish(Exchange& exchange, Result<SharedBytes> response);
 
   KeyLayout layout_;
-  Instant now_{std::chrono::hours(1)};
   Era era_ = 1;
   Era recovered_era_ = 0;
   std::vector<ShardFaults> faults_;

@@ -124,7 +124,20 @@ void FakeTerm::stop() {
   machine_.reset();
 }
 
+void FakeTerm::tick() {
+  ticked_ = now();
+  machine_->tick();
+}
+
+WallReading FakeTerm::wall() const {
+  const Duration time =
+      std::chrono::hours(500'000) + now().time_since_epoch() + parts_.around.wall_error;
+  const auto latest = static_cast<WallTime>(time / std::chrono::microseconds(1));
+  return {latest, parts_.around.wall_steady ? latest : 0};
+}
+
 Ticket FakeTerm::write(std::vector<RowChange> changes) {
+  written_ = served_from_ = now();
   log_.push_back(std::move(changes));
   if (parts_.faults.proposes) proposed_ = log_.size();
   return log_.size();

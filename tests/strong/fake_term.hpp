@@ -4,6 +4,8 @@
 #include "cluster/state/view.hpp"
 #include "strong/machine.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <map>
@@ -26,12 +28,22 @@ struct ShardFaults {
   Status writable{};
 };
 
+/// What all leaders of a bucket share.
+struct Surroundings {
+  Instant now{std::chrono::hours(1)};
+  std::uint32_t feature_level = 3;
+  Duration wall_error{};
+  bool wall_steady = true;
+  std::uint64_t boot = 0;  ///< Of the next leaders.
+};
+
 class FakeTerm final : public Leadership {
  public:
   struct Parts {
     TermFacts facts;
     const cluster::BucketProperties& properties;
-    const Instant& now;
+    const Surroundings& around;
+    Duration served_before{};  ///< Leadership::served() at its start.
     const ShardFaults& faults;
     std::function<void(const FakeTerm&, unsigned, SharedBytes, Instant, Respond)> send;
   };
@@ -47,10 +59,17 @@ class FakeTerm final : public Leadership {
   /// writes, and up to `survivors` further proposed ones.
   RowMap depose(std::size_t survivors);
   void stop();
+  void tick();
+  /// What a follower has seen pass since the last write: all time, and that with a running leader.
+  Duration since_write() const { return now() - written_; }
+  Duration served_since_write() const { return std::max(ticked_ - served_from_, Duration()); }
 
   const TermFacts& facts() const override { return parts_.facts; }
   const cluster::BucketProperties& properties() const override { return parts_.properties; }
-  Instant now() const override { return parts_.now; }
+  Instant now() const override { return parts_.around.now; }
+  Duration served() const override { return parts_.served_before + (now() - started_); }
+  WallReading wall() const override;
+  std::uint32_t feature_level() const override { return parts_.around.feature_level; }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
@@ -61,9 +80,14 @@ class FakeTerm final : public Leadership {
   void request_era() override { ++era_requests; }
 
   unsigned era_requests = 0;
+  std::size_t writes() const { return log_.size(); }
 
  private:
   Parts parts_;
+  const Instant started_ = now();
+  Instant ticked_ = started_;
+  Instant written_ = started_ - parts_.facts.since_write;
+  Instant served_from_ = started_ - parts_.served_before;
   std::shared_ptr<RowMap> applied_;
   std::shared_ptr<const Rows> rows_;
   std::vector<std::vector<RowChange>> log_;  // by ticket - 1

@@ -10,20 +10,27 @@
 namespace ouro::strong::holds_test {
 
 bool excludes(const Claims& writer, const Claims& other) {
-  return std::ranges::any_of(writer.rows, [&](const Claims::Row& row) {
-    const bool in_range =
-        other.range && row.key >= other.range->start && row.key < other.range->end;
-    const auto same = [&](const Claims::Row& theirs) { return theirs.key == row.key; };
-    return row.exclusive && (in_range || std::ranges::any_of(other.rows, same));
-  });
+  const auto covers = [](const Claims& claims, const std::string& key, bool exclusively) {
+    const auto is_row = [&](const Claims::Row& row) {
+      return row.key == key && (row.exclusive || !exclusively);
+    };
+    const auto in_range = [&](const Claims::Range& range) {
+      return key >= range.rows.start && key < range.rows.end && (range.exclusive || !exclusively);
+    };
+    return std::ranges::any_of(claims.rows, is_row) || std::ranges::any_of(claims.ranges, in_range);
+  };
+  for (const std::string key : {"a", "b", "c", "d", "e"})
+    if (covers(writer, key, true) && covers(other, key, false)) return true;
+  return false;
 }
 
 Claims random_claims(Random& random) {
   const auto key = [](std::uint64_t index) {
     return std::string(1, static_cast<char>('a' + index));
   };
-  if (random.one_in(5)) return {.range = engine::Range{key(random.below(5)), key(random.below(6))}};
   Claims claims;
+  while (random.one_in(4))
+    claims.ranges.push_back({{key(random.below(5)), key(random.below(6))}, random.one_in(2)});
   for (std::uint64_t index = 0; index < 5; ++index)
     if (random.one_in(3)) claims.rows.push_back({key(index), random.one_in(2)});
   return claims;

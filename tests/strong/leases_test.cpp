@@ -1,6 +1,9 @@
 // Leases, locks, fences and TTLs on the real state machine.
+#include "strong/model/encoding.hpp"
 #include "tests/strong/fake_bucket.hpp"
 #include "tests/support/catch.hpp"
+
+#include <algorithm>
 
 namespace ouro::strong::leases_test {
 
@@ -162,9 +165,141 @@ TEST_CASE("the end of a lease deletes the keys that still name it, also after an
     bucket.advance(6s);
     CHECK(state_of(revoked) == "indeterminate");
   }
+  SECTION("later, if a shard does not respond") {
+    bucket.advance(600ms);
+    CHECK(state_of(revoked) == "ok");
+    for (unsigned shard = 0; shard < 4; ++shard)
+      CHECK(bucket.count(shard, RowKind::key) == shard % 2);
+    bucket.delays = nullptr;
+    bucket.advance(3s);
+  }
   for (unsigned shard = 0; shard < 4; ++shard)
     CHECK(bucket.read(bucket.key_in(shard)) == (shard == 1 ? "detached" : "absent"));
   CHECK(bucket.count(0, RowKind::lease) + bucket.count(0, RowKind::attachment) == 0);
+}
+
+bool delays_collection(const FakeBucket::Sent& sent) {
+  const auto* const prepare = std::get_if<PrepareCall>(&sent.request);
+  return prepare != nullptr && prepare->attempt.shard == 0 && !prepare->grows;
+}
+
+std::size_t listed(FakeBucket& bucket, unsigned shard, std::optional<UniqueId> pin = {}) {
+  return got<Page>(bucket.start(shard, PageCall{{}, 100, 1 << 20, true, pin})).items.size();
+}
+
+TEST_CASE("once a lease has ended no request sees its keys, although their rows remain",
+          "[lease_asked]") {
+  FakeBucket bucket(3, true);
+  const Revision lease = grant(bucket, 1);
+  const std::string first = bucket.key_in(1), second = bucket.key_in(2);
+  for (const std::string& key : {first, second}) bucket.start(leased_put(key, lease));
+  const Cut before = got<Cut>(bucket.start(1, CutCall{{}, {1, 2}}));
+  bucket.delays = delays_collection;
+  bucket.advance(1100ms);
+  REQUIRE(bucket.count(1, RowKind::key) + bucket.count(2, RowKind::key) == 2);
+
+  CHECK(bucket.read(first) == "absent");
+  for (const OperationResult& result :
+       got<TxnResult>(bucket.start(txn_of({get_op(first), get_op(second)}))).results)
+    CHECK(!result.existed);
+  Txn counting;
+  counting.compare = {{.target = Compare::Target::count, .range = TxnRange()}};
+  CHECK(got<TxnResult>(bucket.start(counting)).succeeded);
+  CHECK(listed(bucket, 1) == 0);
+  CHECK(listed(bucket, 2, got<Cut>(bucket.start(1, CutCall{{}, {1, 2}})).pins.at(1)) == 0);
+  CHECK(listed(bucket, 2, before.pins.at(1)) == 1);
+
+  Txn create = txn_of({put_op(first, "new")});
+  create.if_none_match = EtagList{true};
+  CHECK(state_of(bucket.start(create)) == "ok");
+  bucket.delays = nullptr;
+  bucket.advance(3s);
+  CHECK(bucket.read(first) == "new");
+  CHECK(bucket.count(2, RowKind::key) + bucket.count(0, RowKind::lease) == 0);
+  const Events events = got<Events>(bucket.start(1, PollCall{before.positions.at(0)}));
+  REQUIRE(events.groups.size() == 1);
+  REQUIRE(events.groups[0].events.size() == 2);
+  CHECK(events.groups[0].events[0].etag == 0);
+}
+
+TEST_CASE("a key stays held while its lease is looked up", "[lease_while_held]") {
+  FakeBucket bucket(2);
+  const std::string key = bucket.key_in(1), plain = bucket.key_in(1, 1);
+  bucket.start(leased_put(key, grant(bucket, 60)));
+  bucket.start(txn_of({put_op(plain, "plain")}));
+  bucket.delays = requests_to<EndedCall>(0);
+  const Awaited read = bucket.start(txn_of({get_op(key)}));
+  const Awaited write = bucket.start(txn_of({put_op(key, "detached")}));
+  CHECK(state_of(read) == "waiting");
+  CHECK(std::ranges::count_if(bucket.history, bucket.delays) == 1);
+  CHECK(bucket.read(plain) == "plain");
+  bucket.delays = nullptr;
+  bucket.settle();
+  CHECK(bytes_of(got<TxnResult>(read).results.at(0)) == "leased");
+  CHECK(got<TxnResult>(write).results.at(0).existed);
+}
+
+TEST_CASE("a key is not gone before the end of its lease has committed", "[lease_commit]") {
+  for (const unsigned shard : {0, 1}) {
+    FakeBucket bucket(2);
+    const Revision lease = grant(bucket, 60);
+    bucket.start(leased_put(bucket.key_in(shard), lease));
+    bucket.delays = delays_collection;
+    bucket.faults(0).commits = false;
+    bucket.start(0, LeaseCall{Action::revoke, lease});
+    const Awaited read = bucket.start(txn_of({get_op(bucket.key_in(shard))}));
+    CHECK(state_of(read) == "waiting");
+    bucket.faults(0).commits = true;
+    bucket.change_leader(0);
+    bucket.settle();
+    CHECK(got<TxnResult>(read).results.at(0).existed);
+  }
+}
+
+TEST_CASE("a cut of another shard does not need shard 0 until it meets a key of a lease") {
+  FakeBucket bucket(2);
+  const Revision lease = grant(bucket, 60);
+  bucket.start(leased_put(bucket.key_in(1), lease));
+  bucket.delays = requests_to<EndedCall>(0);
+  const Awaited cutting = bucket.start(1, CutCall{{}, {1}});
+  bucket.advance(400ms);
+  bucket.delays = nullptr;
+  const UniqueId pin = got<Cut>(cutting).pins.at(0);
+  CHECK(listed(bucket, 1, pin) == 1);
+  bucket.start(0, LeaseCall{Action::revoke, lease});
+  CHECK(state_of(bucket.start(1, PageCall{{}, 100, 1 << 20, true, pin})) == "cursor_too_old");
+}
+
+TEST_CASE("the keys of many leases are deleted together") {
+  FakeBucket bucket(2);
+  for (unsigned i = 0; i < 600; ++i)
+    bucket.start(leased_put(bucket.key_in(1, i), grant(bucket, 1)));
+  bucket.history.clear();
+  bucket.advance(1100ms);
+  CHECK(bucket.count(1, RowKind::key) + bucket.count(0, RowKind::lease) == 0);
+  CHECK(std::ranges::count_if(bucket.history, requests_to<PrepareCall>(1)) == 3);
+}
+
+TEST_CASE("below feature level 3 all rows and requests have the format of release 0.2.0") {
+  FakeBucket bucket(2, true, {.feature_level = 2});
+  const Revision lease = grant(bucket, 1);
+  Txn txn = leased_put(bucket.key_in(1), lease);
+  txn.then[0].ttl_seconds = 5;
+  txn.idempotency_key = "once";
+  bucket.start(txn);
+  CHECK(bucket.read(bucket.key_in(1)) == "leased");
+  CHECK(listed(bucket, 1, got<Cut>(bucket.start(0, CutCall{{}, {0, 1}})).pins.at(1)) == 1);
+  bucket.start(1, PollCall{});
+  bucket.advance(1100ms);
+  CHECK(bucket.read(bucket.key_in(1)) == "absent");
+  for (const FakeBucket::Sent& sent : bucket.history) {
+    CHECK(sent.request.index() <= ShardRequest(LocksCall()).index());
+    CHECK(encode_shard_request(sent.request).view().front() == 1);
+  }
+  for (const unsigned shard : {0, 1}) {
+    CHECK(bucket.count(shard, RowKind::values) + bucket.count(shard, RowKind::retention) == 0);
+    CHECK(bucket.leader(shard).applied_rows().at(row_key(RowKind::state)).view().front() == 1);
+  }
 }
 
 TEST_CASE("a lease takes 1,000 keys, not counting those that were deleted") {
@@ -193,38 +328,6 @@ TEST_CASE("a lock takes 1,000 waiters, and a lease 1,000 locks") {
     bucket.start(0, AcquireCall{std::to_string(i), lease});
   CHECK(bucket.count(0, RowKind::place) == 1 + lock_waiters_max + lease_locks_max);
   CHECK(state_of(bucket.start(0, AcquireCall{"extra", lease})) == "too_many");
-}
-
-TEST_CASE("a key expires by its own shard's time; add keeps the deadline and put replaces it") {
-  FakeBucket bucket(2);
-  const std::string kept = bucket.key_in(1), replaced = bucket.key_in(0);
-  bucket.skip(1h);
-  bucket.change_leader(1);  // its time is now an hour behind that of shard 0
-  Txn txn = txn_of({put_op(kept, "1"), put_op(replaced, "1")});
-  for (Operation& operation : txn.then) operation.ttl_seconds = 2;
-  bucket.start(txn);
-  bucket.advance(1900ms);
-  bucket.start(txn_of({add_op(kept, 1), put_op(replaced, "2")}));
-  CHECK(bucket.read(kept) == "2");
-  bucket.advance(200ms);
-  CHECK(bucket.read(kept) == "absent");
-  CHECK(bucket.read(replaced) == "2");
-  CHECK(bucket.count(0, RowKind::expiry) + bucket.count(1, RowKind::expiry) == 0);
-}
-
-TEST_CASE("an expiry waits for a transaction's hold and then checks the deadline again") {
-  FakeBucket bucket(2);
-  const std::string key = bucket.key_in(1);
-  Txn expiring = txn_of({put_op(key, "old")});
-  expiring.then[0].ttl_seconds = 1;
-  bucket.start(expiring);
-  bucket.delays = requests_to<ResolveCall>(1);
-  bucket.start(txn_of({put_op(bucket.key_in(0), "new"), put_op(key, "new")}));
-  bucket.advance(1500ms);
-  CHECK(bucket.count(1, RowKind::key) == 1);
-  bucket.delays = nullptr;
-  bucket.advance(200ms);
-  CHECK(bucket.read(key) == "new");
 }
 
 TEST_CASE("a recovery ends leases and cursors, and deletes leased keys") {

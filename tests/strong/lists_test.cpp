@@ -112,6 +112,52 @@ TEST_CASE("events come once and in the order of their application", "[event_posi
   CHECK(state_of(bucket.start(1, PollCall{FeedPosition{0, 99}})) == "cursor_too_old");
 }
 
+TEST_CASE("finished cuts do not displace one that is being listed") {
+  FakeBucket bucket(1);
+  const auto take_cut = [&] { return got<Cut>(bucket.start(0, CutCall{{}, {0}})).pins.at(0); };
+  const UniqueId paused = take_cut();
+  UniqueId last;
+  for (int i = 0; i < 1100; ++i) {
+    bucket.skip(1ms);
+    last = take_cut();
+    bucket.start(0, UnpinCall{last});
+  }
+  CHECK(state_of(bucket.start(0, page_of(paused))) == "ok");
+  CHECK(state_of(bucket.start(0, page_of(last))) == "ok");
+}
+
+TEST_CASE("each event has the value that it wrote, until a full disk needs the space") {
+  FakeBucket bucket(1, true);
+  const FeedPosition start = got<Events>(bucket.start(0, PollCall{})).position;
+  bucket.start(txn_of({remove_op("a"), put_op("b", "other"), put_op("k", "1")}));
+  bucket.start(txn_of({add_op("k", 1)}));
+  bucket.start(txn_of({remove_op("k")}));
+  std::string values;
+  for (const EventGroup& group : got<Events>(bucket.start(0, PollCall{start, "k", 0, true})).groups)
+    values += group.events.at(0).value ? group.events[0].value->bytes.view() : "-";
+  CHECK(values == "12-");
+  CHECK(!got<Events>(bucket.start(0, PollCall{start})).groups.at(0).events.at(0).value);
+
+  bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  bucket.advance(300ms);
+  CHECK(bucket.count(0, RowKind::values) == 0);
+  CHECK(state_of(bucket.start(0, PollCall{start, "k", 0, true})) == "cursor_too_old");
+  CHECK(got<Events>(bucket.start(0, PollCall{start, "k"})).groups.size() == 3);
+}
+
+TEST_CASE("once a watch has begun, a leader that does not know of the property logs events") {
+  FakeBucket bucket(1);
+  bucket.start(txn_of({put_op("before", "1")}));
+  FeedPosition start;
+  SECTION("at the present") { start = got<Events>(bucket.start(0, PollCall{})).position; }
+  SECTION("at a cut") { start = got<Cut>(bucket.start(0, CutCall{{}, {0}, true})).positions.at(0); }
+  bucket.change_leader(0);
+  bucket.start(txn_of({put_op("after", "1")}));
+  const Events events = got<Events>(bucket.start(0, PollCall{start}));
+  REQUIRE(events.groups.size() == 1);
+  CHECK(events.groups[0].events.at(0).key == "after");
+}
+
 TEST_CASE("merged pages end where a shard may have omitted keys") {
   const Page truncated{{{"a"}, {"c"}}, true}, complete{{{"b"}, {"d"}}, false};
   const Page merged = merge_shard_pages({truncated, complete}, 10);

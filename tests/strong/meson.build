@@ -4,6 +4,7 @@ suites += {'strong': [
     'encoding_test.cpp',
     'evaluate_test.cpp',
     'event_fanout_test.cpp',
+    'expiry_test.cpp',
     'fake_bucket.cpp',
     'fake_term.cpp',
     'holds_test.cpp',
@@ -11,4 +12,5 @@ suites += {'strong': [
     'lists_test.cpp',
     'protocol_faults_test.cpp',
     'protocol_test.cpp',
+    'ranges_test.cpp',
   ), [strong]]}

@@ -16,7 +16,8 @@ enum Rule {
   resume_delivery, inquiry, ask_running, run_until_logged, inquiry_read_index, attempt_term,
   reader_holds, release_checks, release_names_hold, release_read_index, release_commit,
   hold_timeout, cut_sees_pending, hold_receipt, failure_receipt, doubt_stays, fence_at_decision,
-  event_position, reads_wait_at_home, last_hold, inquiry_not_by_term
+  event_position, lease_asked, lease_while_held, lease_after_holds, lease_read_index, lease_commit,
+  reads_wait_at_home, last_hold, inquiry_not_by_term
 };
 // clang-format on
 
@@ -26,6 +27,7 @@ struct Scenario {
   int changes, copies, timeouts;
   bool ordered = false;  // Without queues any request may go that no hold blocks.
   Rows unheld = 0;       // Of locks and leases. A guard on one is a fence; 0 is the first token.
+  Rows leased = 0;
 };
 struct Place {
   int request, shard, deposed;
@@ -69,6 +71,7 @@ class Protocol {
       }
       if (used) replicate(shard);
     }
+    for (int r = 0; r < count(); ++r) ask_lease(r);
     for (int r = 0; r < count(); ++r)
       if (s.timeouts && gathers(r))
         step("times out", {r, home(r), 0}, false, [&] { --s.timeouts, refuse(r); });
@@ -108,7 +111,8 @@ class Protocol {
   }
   bool asks(Place at) {
     const Attempt& attempt = s.attempts[at.request];
-    return attempt.phase == Phase::gathering && next_shard(at.request, attempt.todo) == at.shard &&
+    return attempt.phase == Phase::gathering && attempt.todo &&
+           next_shard(at.request, attempt.todo) == at.shard &&
            (at.shard != home(at.request) || attempt.term == leader(at).term);
   }
 
@@ -131,7 +135,7 @@ class Protocol {
       require(!it.applied || (it.outcome != Outcome::failed && it.outcome != Outcome::refused),
               "definite failure");
     if (!quiescent(s)) return;
-    SerialOrder order{scenario_.requests, s};
+    SerialOrder order{scenario_.requests, s, scenario_.leased};
     for (const auto& leaders : s.leaders) order.last |= leaders[0].engine.values;
     for (const Request& request : scenario_.requests) {
       const Operation& it = s.operations[request.operation];
@@ -265,7 +269,7 @@ class Protocol {
     if (operation.outcome == Outcome::open) operation.outcome = outcome, operation.seen = seen;
     if (operation.outcome != Outcome::refused)
       require(operation.outcome == outcome && operation.seen == seen, "same answer");
-    require(SerialOrder{scenario_.requests, s}.exists(), "serializability");
+    require(SerialOrder{scenario_.requests, s, scenario_.leased}.exists(), "serializability");
     finish(r);
   }
 
@@ -341,15 +345,43 @@ class Protocol {
   void gather(Place at, Rows rows, Cells values) {
     const int r = at.request;
     Attempt& attempt = s.attempts[r];
+    if (!on(lease_after_holds) && attempt.todo == named(r))
+      attempt.ended_early = cell(s.leaders[0][0].engine.values, lease);
     attempt.seen |= only(values, rows);
     attempt.todo &= ~rows;
     if (attempt.todo && !cell(attempt.seen, spec(r).receipt))
       return void(attempt.sent |= 1 << next_shard(r, attempt.todo));
-    if (!spans(r) || !read_only(r)) return evaluate(r);
-    attempt.phase = Phase::releasing, attempt.passed = 1, attempt.todo = named(r);
-    if (on(last_hold)) return;
+    if (sees_lease(r) && (home(r) != 0 || (spans(r) && read_only(r))))
+      return on(lease_while_held) ? void() : drop_hold(leader(at), r);
+    gathered(r);
+    if (!spans(r) || !read_only(r) || on(last_hold)) return;
     if (at.deposed || awaited(at, rows)) possible_ = false;
     drop_hold(leader(at), r), attempt.todo &= ~rows;
+  }
+
+  void gathered(int r) {
+    Attempt& attempt = s.attempts[r];
+    if (!spans(r) || !read_only(r)) return evaluate(r);
+    attempt.phase = Phase::releasing, attempt.passed = 1, attempt.todo = named(r);
+  }
+
+  // With all holds taken, shard 0 is asked about the lease of the keys that were read.
+  bool sees_lease(int r) const {
+    return on(lease_asked) && attached(s.attempts[r].seen, scenario_.leased & named(r));
+  }
+  void ask_lease(int r) {
+    Attempt& attempt = s.attempts[r];
+    if (attempt.phase != Phase::gathering || attempt.todo) return;
+    for (int deposed = 0; deposed < 2 && s.leaders[0][deposed].term; ++deposed) {
+      const Place at{r, 0, deposed};
+      if ((deposed && on(lease_read_index)) || (awaited(at, lease) && on(lease_commit))) continue;
+      step("the lease is looked up", at, true, [&] {
+        const int ended =
+            on(lease_after_holds) ? cell(view(at).values, lease) : attempt.ended_early;
+        attempt.seen = visible(attempt.seen, scenario_.leased & named(r), ended);
+        gathered(r);
+      });
+    }
   }
 
   // Step 2: the decision.
@@ -360,6 +392,9 @@ class Protocol {
     if (!on(same_term)) at.deposed = 0, attempt.term = leader(at).term;
     if (const Rows rows = named(r) & scenario_.unheld; rows && on(fence_at_decision))
       attempt.seen = with(attempt.seen, rows, 0) | only(view(at).values, rows);
+    const Rows leases = at.shard == 0 && sees_lease(r) ? lease : 0;
+    attempt.seen =
+        visible(attempt.seen, scenario_.leased & named(r), cell(view(at).values, leases));
     if (const int first = cell(attempt.seen, spec(r).receipt)) {
       attempt.passed = s.attempts[first - 1].passed, attempt.seen = s.attempts[first - 1].seen;
     } else {
@@ -373,7 +408,7 @@ class Protocol {
       return propose(at, Kind::decide, attempt.revisions[at.shard]);
     }
     attempt.phase = Phase::confirming;
-    attempt.awaited = on(await_commit) ? awaited(at, named(r)) : 0;
+    attempt.awaited = on(await_commit) ? awaited(at, named(r) | leases) : 0;
     if (at.deposed && (on(read_index) || attempt.awaited)) possible_ = false;
     if (!attempt.awaited) reply(r);
   }

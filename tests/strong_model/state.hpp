@@ -23,6 +23,19 @@ constexpr Cells with(Cells cells, Rows rows, int value) {
   return only(cells, ~rows) | only(0x11111111u * value, rows);
 }
 
+// Row 1 is a lease, which any write ends. The first values of the `leased` keys are attached to it,
+// and read as `gone` once it has ended.
+constexpr Rows lease = 2;
+constexpr int gone = 15;
+constexpr Rows attached(Cells values, Rows leased) {
+  for (Rows row = 1; row; row <<= 1)
+    if (cell(values, row)) leased &= ~row;
+  return leased;
+}
+constexpr Cells visible(Cells values, Rows leased, bool ended) {
+  return ended ? with(values, attached(values, leased), gone) : values;
+}
+
 // Requests with the same operation are retries of each other. A key's value is the number of the
 // operation that wrote it, from 1; a receipt's value is the number of the request.
 struct Request {
@@ -61,7 +74,9 @@ struct Attempt {
   Rows todo, writes;
   Byte term, passed, awaited;          // Awaited: entries to commit before a reply without writes.
   Byte sent, decided, aborted, acked;  // Messages that exist; `sent` and `acked` are per shard.
-  std::array<Byte, shards> revisions, unused;  // Padding would disturb fingerprints.
+  std::array<Byte, shards> revisions;
+  Byte ended_early;            // The lease, as it was at the first hold.
+  std::array<Byte, 2> unused;  // Padding would disturb fingerprints.
 };
 struct Operation {
   Cells seen;
@@ -90,6 +105,7 @@ inline Byte answered_operations(const State& state) {
 struct SerialOrder {
   const std::vector<Request>& requests;
   const State& state;
+  Rows leased;
   Rows compared = 0;
   Cells last = 0;
 
@@ -100,8 +116,9 @@ struct SerialOrder {
       const Operation& operation = state.operations[request.operation];
       const Byte bit = 1 << request.operation;
       if ((placed & bit) || (operation.follows & ~placed)) continue;
-      const bool passes = cell(values, request.guard) == request.expected;
-      const bool fits = (answered & bit) && only(values, request.reads) == operation.seen &&
+      const Cells shown = visible(values, leased, cell(values, lease));
+      const bool passes = cell(shown, request.guard) == request.expected;
+      const bool fits = (answered & bit) && only(shown, request.reads) == operation.seen &&
                         passes == (operation.outcome == Outcome::succeeded);
       if (!fits && operation.outcome != Outcome::open) continue;
       if (exists(placed | bit, with(values, passes ? request.writes : 0, request.operation + 1)))

@@ -60,8 +60,9 @@ class ShardChanges final : public ChangeSource {
 Task<OpenedChanges> shard_changes(const Services& services, kv::Watch watch) {
   strong::Target target{std::move(watch.bucket), watch.deadline};
   if (watch.since.empty()) watch.since = "now";
-  strong::Outcome<std::unique_ptr<strong::Feed>> feed = co_await services.strong->watch(
-      std::move(target), std::move(watch.prefix), std::move(watch.since));
+  strong::Watch wanted{std::move(watch.prefix), std::move(watch.since), watch.values};
+  strong::Outcome<std::unique_ptr<strong::Feed>> feed =
+      co_await services.strong->watch(std::move(target), std::move(wanted));
   if (!feed) co_return problem_of(feed.error());
   co_return std::unique_ptr<ChangeSource>(
       std::make_unique<ShardChanges>(std::move(*feed), services.clock));

@@ -111,9 +111,14 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   const BucketProperties present = bucket(state, set.name);
   BucketProperties wanted = within_strong_limits(set.properties);
   if (wanted.conflicts != present.conflicts || wanted.shards != present.shards ||
-      wanted.watch != present.watch || wanted.placement != present.placement)
+      (present.watch && !wanted.watch) || wanted.placement != present.placement)
     return invalid("only n, ttl and value_max of strong bucket " + set.name +
-                   " can change: export its keys and import them into a new bucket");
+                   " can change, and watch can be turned on: export its keys and import them into "
+                   "a new bucket");
+  if (wanted.watch != present.watch && state.feature_level < 3)
+    return invalid("turning watch on for strong bucket " + set.name +
+                   " needs feature level 3: once all nodes run this release, raise it (ouro "
+                   "cluster feature-level 3)");
   wanted.generation = present.generation;
   const std::string what = strong_summary(set.name, wanted);
   if (wanted == present) return already(state, what);

@@ -1,5 +1,7 @@
 #include "node/strong/strong_loops.hpp"
 
+#include "base/hash.hpp"
+#include "node/clock_monitor.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/factory.hpp"
@@ -55,12 +57,20 @@ struct StrongLoops::PerLoop {
 
 StrongLoops::StrongLoops(const Parts& parts) {
   const std::size_t count = parts.world.loop_count();
+  // Machines that were cloned while they ran share a boot id, but not a clock.
+  const std::uint64_t boot =
+      parts.machine_boot == 0 ? 0
+                              : hash64(std::to_string(to_integer(parts.self)), parts.machine_boot);
   for (std::size_t index = 0; index < count; ++index) {
     Loop& loop = parts.world.loop(index);
+    const auto wall = [&clock = parts.time.clock(index)] {
+      const kv::TimeSpan span = clock.span();
+      return strong::WallReading{span.latest, span.steady};
+    };
     hosts_.push_back(std::make_unique<strong::Host>(
         strong::HostParts{loop, parts.metadata, parts.administration, parts.self,
                           strong::make_machine, parts.read_lane, parts.log_bytes / count,
-                          log_for_host, parts.rolled_back},
+                          log_for_host, parts.rolled_back, wall, boot},
         index, count));
     loops_.push_back(
         std::make_unique<PerLoop>(strong::ShardEndpoint::Parts{loop, index, hosts_, parts.metadata,

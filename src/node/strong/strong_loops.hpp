@@ -7,6 +7,7 @@
 #include "strong/report.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -25,6 +26,8 @@ class Service;
 
 namespace ouro::node {
 
+class ClockMonitor;
+
 /// Built on the control loop. It does nothing until a request comes or storage is attached. The
 /// accessors' results belong to their loop; all other methods may be called on any loop.
 class StrongLoops {
@@ -39,6 +42,8 @@ class StrongLoops {
     std::size_t log_bytes;
     std::function<Task<Status>()> quiesce;  ///< See strong::Quiesce.
     std::function<void()> rolled_back;      ///< Called on a data loop.
+    ClockMonitor& time;
+    std::uint64_t machine_boot;  ///< See NodeConfig.
   };
   explicit StrongLoops(const Parts& parts);
   ~StrongLoops();

@@ -31,7 +31,8 @@ StrongSupervisor::StrongSupervisor(Parts parts)
       loops_({parts.world, parts.metadata, parts.administration, parts.self,
               *parts.storage.read_lanes, plan_strong_memory(parts.config.memory_bytes).logs,
               [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
-              [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); }}),
+              [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); },
+              parts.time, parts.config.machine_boot}),
       timer_(parts.world.control().clock().make_timer()),
       nursery_(parts.world.control().executor(), parts.world.control().clock()) {
   parts_.storage.strong_database = [this] { return database_.db(); };

@@ -31,6 +31,7 @@ class StrongSupervisor {
     cluster::ReplicatedMetadata& metadata;
     cluster::Administration& administration;
     NodeId self;
+    ClockMonitor& time;
     std::function<void(engine::Db&)> opened;  ///< Called once, when the database is open.
   };
   explicit StrongSupervisor(Parts parts);

@@ -35,6 +35,8 @@ struct HostParts {
   std::function<void(bool warning, const std::string& line)> log{};
   /// A replica found that this node's disk has lost acknowledged entries.
   std::function<void()> rolled_back{};
+  std::function<WallReading()> wall{};
+  std::uint64_t boot = 0;  ///< See TermFacts::boot.
 };
 
 /// What a host needs before it can have replicas.

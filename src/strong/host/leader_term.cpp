@@ -3,6 +3,7 @@
 #include "cluster/administration.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
+#include "strong/host/replica.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -17,11 +18,12 @@ constexpr Duration era_request_time = std::chrono::seconds(5);
 
 }  // namespace
 
-LeaderTerm::LeaderTerm(HostContext& host, const Assignment& assignment, const bool& throttled,
-                       TermFacts facts, std::shared_ptr<const Rows> rows)
-    : host_(host),
-      assignment_(assignment),
-      throttled_(throttled),
+LeaderTerm::LeaderTerm(const Replica& replica, TermFacts facts, std::shared_ptr<const Rows> rows)
+    : host_(replica.host()),
+      assignment_(replica.assignment()),
+      throttled_(replica.throttled()),
+      serving_clock_(replica.serving_clock()),
+      served_before_(serving_clock_.served_at_write()),
       facts_(std::move(facts)),
       rows_(std::move(rows)) {}
 
@@ -109,6 +111,8 @@ void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
     }
   }
 }
+
+Duration LeaderTerm::served() const { return serving_clock_.served(now()) - served_before_; }
 
 Status LeaderTerm::writable() const {
   if (host_.writable && throttled_)

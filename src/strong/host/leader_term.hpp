@@ -13,12 +13,13 @@
 
 namespace ouro::strong {
 
+class Replica;
+class ServingClock;
+
 /// For use on the host's loop. Owned by its replica; tasks and jobs refer to it weakly.
 class LeaderTerm final : public Leadership, public std::enable_shared_from_this<LeaderTerm> {
  public:
-  /// `assignment` and `throttled` belong to the replica, which keeps them current.
-  LeaderTerm(HostContext& host, const Assignment& assignment, const bool& throttled,
-             TermFacts facts, std::shared_ptr<const Rows> rows);
+  LeaderTerm(const Replica& replica, TermFacts facts, std::shared_ptr<const Rows> rows);
   ~LeaderTerm() override;
 
   /// Creates the machine.
@@ -37,6 +38,9 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   const TermFacts& facts() const override { return facts_; }
   const cluster::BucketProperties& properties() const override { return *assignment_.properties; }
   Instant now() const override { return host_.now(); }
+  Duration served() const override;
+  WallReading wall() const override { return host_.parts.wall(); }
+  std::uint32_t feature_level() const override { return assignment_.view->feature_level(); }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
@@ -64,8 +68,11 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   void request_turn();
 
   HostContext& host_;
+  // These three belong to the replica, which keeps them current.
   const Assignment& assignment_;
   const bool& throttled_;
+  const ServingClock& serving_clock_;
+  const Duration served_before_;  // at the last write of an earlier term
   const TermFacts facts_;
   const std::shared_ptr<const Rows> rows_;
 

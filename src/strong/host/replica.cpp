@@ -1,5 +1,6 @@
 #include "strong/host/replica.hpp"
 
+#include "base/check.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/host/leader_term.hpp"
 #include "strong/host/shard_leader.hpp"
@@ -47,6 +48,7 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
       position_(std::move(stored.position)),
       visible_(position_.applied),
       core_(shard_core_options(host.parts.self), host.parts.loop.random(), std::move(stored.raft)),
+      serving_clock_(host.now()),
       leader_seen_(host.now()),
       forgot_(core_.hard().forgot),
       receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {}
@@ -56,13 +58,21 @@ Replica::~Replica() = default;
 void Replica::assign(Assignment assignment) { assignment_ = std::move(assignment); }
 
 void Replica::step(raft::Packet packet) {
-  if (!stopped_) core_.step(std::move(packet));
+  if (stopped_) return;
+  const NodeId from = packet.from;
+  const raft::Term term = packet.term;
+  const bool replicates =
+      packet.kind >= raft::PacketKind::append && packet.kind <= raft::PacketKind::heartbeat_answer;
+  core_.step(std::move(packet));
+  if (replicates && term == core_.term()) serving_clock_.heard(from, host_.now());
 }
 
 void Replica::tick() {
   if (stopped_) return;
   ++ticks_;
   core_.tick();
+  serving_clock_.tick(host_.now(), host_.parts.self, core_.leader(),
+                      core_.log().configuration().voters);
   // A new group need not wait for an election timeout.
   const bool is_new = core_.term() == 1 && core_.role() != raft::Role::candidate;
   if (is_new && core_.leader() == raft::no_node && ticks_ % 2 == 1 &&
@@ -100,6 +110,7 @@ void Replica::advance() {
   if (committed_.empty()) {
     committed_ = core_.take_committed(apply_bytes_max).entries;
     for (const raft::Entry& entry : committed_) applied_bytes_ += raft::cost(entry);
+    if (std::ranges::any_of(committed_, is_rows_entry)) serving_clock_.written(host_.now());
   }
   compact();
   if (!ready_) ready_ = core_.take_ready();
@@ -163,8 +174,12 @@ void Replica::written(const Write& write) {
   --writes_in_progress_;
   if (stopped_) return;
   const RowSlot slot = visible_.slot;
+  check(write.position.applied.index >= visible_.index || write.position.applied.slot != slot);
   visible_ = write.position.applied;
-  if (visible_.slot != slot) receiver_->switched(visible_.slot);
+  if (visible_.slot != slot) {
+    serving_clock_.written(host_.now());
+    receiver_->switched(visible_.slot);
+  }
   if (write.has_ready) core_.persisted();
 }
 

@@ -3,6 +3,7 @@
 
 #include "raft/core.hpp"
 #include "strong/host/host_context.hpp"
+#include "strong/host/serving_clock.hpp"
 #include "strong/host/shard_wire.hpp"
 
 #include <map>
@@ -75,6 +76,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   std::uint64_t applied_bytes() const { return applied_bytes_; }
   std::map<NodeId, StreamPin>& pins() { return pins_; }
   const bool& throttled() const { return throttled_; }
+  const ServingClock& serving_clock() const { return serving_clock_; }
   SnapshotReceiver& receiver() { return *receiver_; }
 
   /// The size of the rows, as measured when the given entry was applied.
@@ -103,6 +105,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   std::map<NodeId, StreamPin> pins_;
   bool throttled_ = false;
   std::uint64_t ticks_ = 0;
+  ServingClock serving_clock_;
   Instant leader_seen_;
   std::uint64_t forgot_;
   std::optional<std::uint64_t> bytes_;

@@ -135,6 +135,10 @@ void append_row_change(std::string& command, std::string_view key,
   if (value) command.append(*value);
 }
 
+bool is_rows_entry(const raft::Entry& entry) {
+  return entry.kind == raft::EntryKind::command && entry.data.view().starts_with(rows_command_kind);
+}
+
 Status stage_rows(engine::Batch& batch, std::string_view prefix, std::string_view command) {
   if (!command.starts_with(rows_command_kind)) return {};
   Reader reader(command.substr(1));

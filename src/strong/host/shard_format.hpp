@@ -90,6 +90,7 @@ std::string empty_rows_command();
 void append_row_change(std::string& command, std::string_view key,
                        std::optional<std::string_view> value);
 
+bool is_rows_entry(const raft::Entry& entry);
 /// Adds the changes of a rows command to `batch`, behind `prefix`. Other commands have none.
 Status stage_rows(engine::Batch& batch, std::string_view prefix, std::string_view command);
 /// Moves `state` past the next entry. The entry's rows are left to stage_rows().

@@ -99,8 +99,10 @@ void ShardLeader::start_machine() {
                   assignment.view->hash_seed(),
                   term_,
                   applied.control.era,
-                  applied.control.recovered_era};
-  machine_ = std::make_shared<LeaderTerm>(host_, assignment, replica_.throttled(), std::move(facts),
+                  applied.control.recovered_era,
+                  host_.parts.boot,
+                  host_.now() - replica_.serving_clock().last_write()};
+  machine_ = std::make_shared<LeaderTerm>(replica_, std::move(facts),
                                           make_shard_rows(host_.db(), replica_.id(), applied.slot));
   machine_->start();
 }
@@ -108,6 +110,7 @@ void ShardLeader::start_machine() {
 // New requests are turned away first, so that few writes are pending when the term ends.
 void ShardLeader::drain(NodeId successor) {
   draining_ = Draining{host_.now(), successor};
+  if (machine_) machine_->machine().checkpoint();
   finish_draining();
 }
 

@@ -12,6 +12,8 @@ namespace ouro::strong {
 struct CallHandle {
   std::uint64_t id = 0;  ///< 0: no caller; responses are dropped.
   Instant deadline{};    ///< Somewhat before the caller's, so that a refusal still reaches it.
+  /// The call must not see a key that expires by this key time. 0: it may.
+  ShardTime arrived = 0;
 };
 
 /// Sends each response once it is safe to, and settles the remaining calls when the term ends.

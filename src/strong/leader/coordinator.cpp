@@ -1,5 +1,6 @@
 #include "strong/leader/coordinator.hpp"
 
+#include "base/check.hpp"
 #include "cluster/state/view.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/encoding.hpp"
@@ -10,8 +11,6 @@
 namespace ouro::strong {
 namespace {
 
-/// Keys of an ended lease that one transaction deletes. It keeps the decision within one write.
-constexpr std::size_t lease_keys_per_attempt = 200;
 constexpr Duration abort_timeout = std::chrono::seconds(2);
 
 }  // namespace
@@ -25,29 +24,26 @@ void Coordinator::execute(CallHandle call, TxnCall request, TxnPlan plan) {
   const ReadSet& reads = attempt.plan.shards[0].reads;
   if (attempt.plan.shards.size() == 1 && term_.holds.is_free(reads)) {
     if (Result<SeenRows> seen = term_.reader.try_read(reads)) {
+      if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
+        return term_.calls.respond(call, *failure);
       attempt.seen = seen->ticket;
       attempt.reads.push_back(std::move(seen->read));
-      return decide(std::move(attempt));
+      if (term_.shard() == 0 || leases_of(attempt).empty()) return decide(std::move(attempt));
+      attempt.reads.clear();
     }
   }
   start(std::move(attempt));
 }
 
-void Coordinator::tidy_lease(Revision lease, Instant deadline, UniqueFunction<void(bool)> done) {
+void Coordinator::tidy_leases(std::vector<Attachment> listed, bool ended, Instant deadline,
+                              UniqueFunction<void(bool)> done) {
   std::vector<NamedKey> keys;
-  bool ended = false;
-  if (const auto found = term_.leases.records().find(lease);
-      found != term_.leases.records().end()) {
-    ended = found->second.row.ended;
-    for (const std::string& key : found->second.keys) {
-      if (ended && keys.size() == lease_keys_per_attempt) break;
-      keys.push_back({key, ended, false});
-    }
-  }
+  keys.reserve(listed.size());
+  for (const Attachment& attachment : listed) keys.push_back({attachment.key, ended, false});
   const TxnTraits traits{.writes = ended, .uses_leases = true};
   start({.call = {0, deadline},
          .plan = plan_keys(std::move(keys), traits, term_.layout),
-         .lease = lease,
+         .listed = std::move(listed),
          .done = std::move(done)});
 }
 
@@ -73,7 +69,11 @@ void Coordinator::start(Attempt attempt) {
 void Coordinator::read_home(const UniqueId& id) {
   term_.reader.read(running_.at(id).plan.shards[0].reads, [this, id](Result<SeenRows> seen) {
     if (!seen) return fail(take(id), storage_failure(seen.error()));
-    running_.at(id).seen = seen->ticket;
+    Attempt& attempt = running_.at(id);
+    if (auto failure =
+            term_.remover.check_overdue(attempt.call, attempt.plan.shards[0].reads, seen->read))
+      return fail(take(id), *failure);
+    attempt.seen = seen->ticket;
     gathered(id, std::move(seen->read));
   });
 }
@@ -81,10 +81,26 @@ void Coordinator::read_home(const UniqueId& id) {
 void Coordinator::gathered(const UniqueId& id, ShardRead read) {
   Attempt& attempt = running_.at(id);
   attempt.reads.push_back(std::move(read));
-  if (attempt.reads.back().receipt || attempt.reads.size() == attempt.plan.shards.size())
+  if (!is_conclusive(attempt.reads) && attempt.reads.size() < attempt.plan.shards.size())
+    return prepare_next(attempt);
+  std::vector<Revision> leases = leases_of(attempt);
+  if (term_.shard() == 0 || leases.empty()) return decide(take(id));
+  ask_for_leases(attempt, std::move(leases));
+}
+
+std::vector<Revision> Coordinator::leases_of(const Attempt& attempt) const {
+  if (attempt.done || !term_.journal.extended()) return {};
+  return leases_named_by(attempt.reads);
+}
+
+void Coordinator::ask_for_leases(Attempt& attempt, std::vector<Revision> leases) {
+  auto answered = [this, id = attempt.id](ShardResponse response) {
+    auto* const ended = std::get_if<EndedLeases>(&response);
+    if (ended == nullptr) return fail(take(id), participant_failure(0, std::move(response)));
+    running_.at(id).ended = std::move(*ended);
     decide(take(id));
-  else
-    prepare_next(attempt);
+  };
+  term_.effects.send(0, EndedCall{std::move(leases)}, attempt.call.deadline, std::move(answered));
 }
 
 void Coordinator::prepare_next(Attempt& attempt) {
@@ -100,6 +116,7 @@ void Coordinator::prepare_next(Attempt& attempt) {
 }
 
 Coordinator::Attempt Coordinator::take(const UniqueId& id) {
+  check(running_.contains(id));  // an attempt is decided once
   Attempt attempt = std::move(running_.extract(id).mapped());
   term_.holds.release(attempt.hold);  // its waiters run only after the caller has returned
   return attempt;
@@ -114,11 +131,16 @@ void Coordinator::fail(Attempt attempt, const Failure& failure) {
 void Coordinator::decide(Attempt attempt) {
   if (attempt.plan.traits.writes) attempt.reads[0].revision = term_.journal.next_revision();
   const cluster::BucketProperties& bucket = term_.host.properties();
-  const Environment environment{term_.leases, term_.locks, bucket.value_max, bucket.ttl_seconds,
-                                attempt.request.wall};
+  if (attempt.plan.traits.uses_leases) attempt.seen = term_.journal.last();
+  if (std::vector<Revision> leases = leases_of(attempt); term_.shard() == 0 && !leases.empty()) {
+    attempt.ended.ids = term_.leases.ended_among(std::move(leases));
+    attempt.seen = term_.journal.last();
+  }
+  const Environment environment{term_.leases,       term_.locks,          bucket.value_max,
+                                bucket.ttl_seconds, attempt.request.wall, std::move(attempt.ended)};
   Evaluation evaluation =
-      attempt.lease != 0 ? evaluate_lease_keys(attempt.lease, attempt.plan, attempt.reads)
-                         : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);
+      attempt.done ? evaluate_lease_keys(attempt.listed, attempt.plan, attempt.reads)
+                   : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);
   if (evaluation.full_lease != 0 && !attempt.pruned)
     return prune_and_retry(std::move(attempt), evaluation.full_lease);
 
@@ -127,8 +149,8 @@ void Coordinator::decide(Attempt attempt) {
     term_.calls.respond_written(attempt.call, ticket, response_of(std::move(evaluation.outcome)));
   } else {
     abort(attempt);
-    const Ticket seen = attempt.plan.traits.uses_leases ? term_.journal.last() : attempt.seen;
-    term_.calls.respond_read(attempt.call, seen, response_of(std::move(evaluation.outcome)));
+    term_.calls.respond_read(attempt.call, attempt.seen,
+                             response_of(std::move(evaluation.outcome)));
   }
   if (attempt.done)
     term_.journal.after_commit(term_.journal.last(),
@@ -156,13 +178,16 @@ Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {
 void Coordinator::prune_and_retry(Attempt attempt, Revision lease) {
   abort(attempt);
   Attempt again{attempt.call, std::move(attempt.request), std::move(attempt.plan), true};
-  tidy_lease(lease, attempt.call.deadline, [this, again = std::move(again)](bool pruned) mutable {
+  std::vector<Attachment> listed;
+  for (const std::string& key : term_.leases.live(lease)->keys) listed.push_back({lease, key});
+  auto done = [this, again = std::move(again)](bool pruned) mutable {
     if (pruned) return start(std::move(again));
     const Failure failure{FailureCode::no_leader,
                           "the lease's list of keys is full and could not be pruned; check that "
                           "every shard of the bucket has a leader"};
     term_.calls.respond(again.call, failure);
-  });
+  };
+  tidy_leases(std::move(listed), false, attempt.call.deadline, std::move(done));
 }
 
 void Coordinator::abort(const Attempt& attempt) {

@@ -12,7 +12,9 @@
 namespace ouro::strong {
 
 /// An attempt takes the holds of its shards in ascending order, evaluates, and logs the decision
-/// together with home's writes. Attempts end with the term, so none decides in a later one.
+/// together with home's writes. A key of a lease exists only while the lease is live in shard 0;
+/// the attempt learns that while it has all holds, and takes effect at that moment. Attempts end
+/// with the term, so none decides in a later one.
 class Coordinator {
  public:
   Coordinator(TermContext& term, Delivery& delivery) : term_(term), delivery_(delivery) {}
@@ -20,9 +22,11 @@ class Coordinator {
   /// `plan` is that of the transaction, and this shard is its home.
   void execute(CallHandle call, TxnCall request, TxnPlan plan);
 
-  /// Deletes some keys of an ended lease, or prunes the list of a live one. `done` runs after the
-  /// commit, with whether it succeeded.
-  void tidy_lease(Revision lease, Instant deadline, UniqueFunction<void(bool)> done);
+  /// Takes keys off the lists of their leases. If the leases have `ended`, it deletes those that
+  /// still name them; otherwise these stay listed. `done` runs after the commit, with whether it
+  /// succeeded.
+  void tidy_leases(std::vector<Attachment> listed, bool ended, Instant deadline,
+                   UniqueFunction<void(bool)> done);
 
   void inquire(CallHandle call, const InquireCall& inquiry);
 
@@ -32,8 +36,8 @@ class Coordinator {
     TxnCall request{};
     TxnPlan plan{};
     bool pruned = false;  // it follows the pruning of a full lease
-    /// Of tidy_lease(), which has no call and no request.
-    Revision lease = 0;
+    /// Of tidy_leases(), which has no call and no request.
+    std::vector<Attachment> listed{};
     UniqueFunction<void(bool)> done{};
 
     UniqueId id{};
@@ -41,12 +45,16 @@ class Coordinator {
     std::vector<ShardRead> reads{};
     std::size_t asked = 1;  // shards of the plan, from home on, that may have holds
     Ticket seen = 0;
+    EndedLeases ended{};
   };
 
   void start(Attempt attempt);
   void read_home(const UniqueId& id);
   void gathered(const UniqueId& id, ShardRead read);
   void prepare_next(Attempt& attempt);
+  /// Those of the rows, on which the outcome depends.
+  std::vector<Revision> leases_of(const Attempt& attempt) const;
+  void ask_for_leases(Attempt& attempt, std::vector<Revision> leases);
   Attempt take(const UniqueId& id);
   void fail(Attempt attempt, const Failure& failure);
   void decide(Attempt attempt);

@@ -1,5 +1,6 @@
 #include "strong/leader/delivery.hpp"
 
+#include "base/check.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <utility>
@@ -14,7 +15,8 @@ constexpr Duration delivery_timeout = std::chrono::seconds(2);
 void Delivery::add(DecisionRow decision, Ticket ticket) {
   const UniqueId attempt = decision.attempt;
   const std::size_t parts = decision.parts.size();
-  decisions_.emplace(attempt, Undelivered{std::move(decision), parts});
+  const bool first = decisions_.emplace(attempt, Undelivered{std::move(decision), parts}).second;
+  check(first && parts > 0);  // a recorded decision never changes
   term_.journal.after_commit(ticket, [this, attempt, parts] {
     for (std::size_t part = 0; part < parts; ++part) send(decisions_.at(attempt), part);
   });

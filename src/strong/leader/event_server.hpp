@@ -23,6 +23,7 @@ class EventServer {
     FeedPosition after;
     std::string prefix;
     Instant until{};
+    bool values = false;
   };
 
   /// False if it must wait.

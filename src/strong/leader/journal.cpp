@@ -1,7 +1,7 @@
 #include "strong/leader/journal.hpp"
 
+#include "base/check.hpp"
 #include "cluster/state/view.hpp"
-#include "strong/model/commit.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
@@ -22,20 +22,31 @@ void Journal::start(StateRow stored) {
   const TermFacts& facts = host_.facts();
   state_ = stored;
   state_.revision = std::max(stored.revision, first_revision(facts.era));
-  watched_ = host_.properties().watch;
-  started_ = host_.now();
-  started_time_ = stored.time;
+  clock_.start(stored, facts, host_.now());
+  observe_time();
   applied_position_ = stored.position;
-  if (!watched_) alarms_.trim = no_expiry;
+  if (stored.position == 0) alarms_.events = no_expiry;
+  if (stored.value_bytes == 0) alarms_.values = no_expiry;
   if (stored.recovered_era < facts.recovered_era) {
     state_.recovered_era = facts.recovered_era;
     state_.purging = true;
   }
 }
 
-ShardTime Journal::time() const {
-  const auto led = std::chrono::duration_cast<std::chrono::milliseconds>(host_.now() - started_);
-  return started_time_ + static_cast<ShardTime>(led.count());
+void Journal::observe_time() {
+  if (extended() && clock_.observe(host_.now(), host_.served(), host_.wall())) anchor_moved_ = true;
+}
+
+void Journal::watch() {
+  // Below level 3 the property cannot change, so every leader knows it.
+  if (state_.watched || (!extended() && host_.properties().watch)) return;
+  state_.watched = true;
+  write(RowChanges());
+}
+
+void Journal::delete_values(RowChanges changes, std::uint64_t bytes) {
+  state_.value_bytes -= std::min(bytes, state_.value_bytes);
+  write(std::move(changes));
 }
 
 void Journal::finish_purge() {
@@ -67,18 +78,26 @@ std::optional<Failure> Journal::check_writable(bool grows) const {
 
 bool Journal::congested() const { return pending_bytes_ > unapplied_bytes_max; }
 
+void Journal::stamp_state() {
+  observe_time();
+  const ShardTime time = state_.time, key_time = time + state_.anchor.downtime;
+  clock_.stamp(state_, host_.now(), host_.served());
+  check(state_.time >= time && state_.time + state_.anchor.downtime >= key_time);
+  anchor_moved_ = false;
+}
+
 Ticket Journal::write(RowChanges changes) {
-  state_.time = time();
+  stamp_state();
   return log(std::move(changes));
 }
 
 Ticket Journal::write(Part part, RowChanges changes) {
-  state_.time = time();
-  if (watched_ && !part.writes.empty())
-    alarms_.trim = std::min(alarms_.trim, state_.time + event_retention_ms);
+  stamp_state();
+  check(part.revision <= state_.revision);
+  const CommitTerms terms{state_.watched || host_.properties().watch, clock_.anchored(),
+                          state_.time + state_.anchor.downtime + clock_.lead()};
   changes.reserve(changes.size() + part.writes.size() + 2);
-  const ShardTime earliest = append_part(std::move(part), watched_, state_, changes);
-  alarms_.expiry = std::min(alarms_.expiry, earliest);
+  append_part(std::move(part), terms, state_, alarms_, changes);
   return log(std::move(changes));
 }
 
@@ -97,7 +116,9 @@ Ticket Journal::log(RowChanges changes) {
   }
   pending_bytes_ += pending.bytes;
   writes_.push_back(std::move(pending));
-  return host_.write(std::move(changes));
+  const Ticket ticket = host_.write(std::move(changes));
+  check(ticket == last_);
+  return ticket;
 }
 
 const Journal::PendingRow* Journal::pending(std::string_view key) const {
@@ -125,6 +146,7 @@ void Journal::confirm(Ticket seen, Continuation next) {
 }
 
 void Journal::committed(Ticket ticket) {
+  check(ticket <= last_);
   committed_ = std::max(committed_, ticket);
   release(commit_waiters_, ticket);
 }
@@ -136,6 +158,7 @@ void Journal::applied(Ticket ticket) {
     for (const Overlay::iterator& row : done.rows)
       if (row->second.ticket == done.ticket) overlay_.erase(row);
     pending_bytes_ -= done.bytes;
+    check(done.position >= applied_position_);
     applied_position_ = done.position;
     writes_.pop_front();
   }

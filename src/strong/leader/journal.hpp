@@ -2,7 +2,9 @@
 #pragma once
 
 #include "strong/leader/effects.hpp"
+#include "strong/model/commit.hpp"
 #include "strong/model/rows.hpp"
+#include "strong/model/shard_clock.hpp"
 
 #include <deque>
 #include <functional>
@@ -22,21 +24,32 @@ class Journal {
     Ticket ticket = 0;
   };
 
-  /// Lower bounds on when housekeeping is due. Writes lower them; the Sweeper raises them.
-  struct Alarms {
-    ShardTime expiry = 0;
-    ShardTime trim = 0;
-  };
-
   Journal(Leadership& host, Effects& effects) : host_(host), effects_(effects) {}
 
   /// Resumes from the stored state. Required before any other call.
   void start(StateRow stored);
 
-  ShardTime time() const;
-  /// The time of the last write.
+  /// Whether the formats and calls of feature level 3 may be used.
+  bool extended() const { return clock_.anchored() || host_.feature_level() >= 3; }
+
+  /// Serving time.
+  ShardTime time() const { return clock_.serving_time(host_.served()); }
+  /// The serving time of the last write.
   ShardTime stamp() const { return state_.time; }
-  bool watched() const { return watched_; }
+  ShardTime key_time() const { return clock_.key_time(host_.now(), host_.served()); }
+  /// See ShardClock::lead().
+  ShardTime lead() const { return clock_.lead(); }
+  /// Takes in the wall time. Writes do that by themselves.
+  void observe_time();
+  /// The anchor of key time has changed since the last write.
+  bool anchor_moved() const { return anchor_moved_; }
+
+  /// From now on events are logged, also by later leaders. For a caller that knows the bucket to be
+  /// watched, and reveals position() only after the commit of last().
+  void watch();
+  std::uint64_t value_bytes() const { return state_.value_bytes; }
+  /// Logs the deletion of ValueRows of that size.
+  void delete_values(RowChanges changes, std::uint64_t bytes);
   /// Including pending writes.
   FeedPosition position() const { return {state_.recovered_era, state_.position}; }
   std::uint64_t applied_position() const { return applied_position_; }
@@ -80,15 +93,15 @@ class Journal {
     std::vector<Overlay::iterator> rows{};
   };
 
+  void stamp_state();
   Ticket log(RowChanges changes);
   void release(Waiters& waiters, Ticket ticket);
 
   Leadership& host_;
   Effects& effects_;
   StateRow state_;
-  bool watched_ = false;
-  Instant started_{};
-  ShardTime started_time_ = 0;
+  ShardClock clock_;
+  bool anchor_moved_ = false;
   Alarms alarms_;
 
   Ticket last_ = 0;

@@ -9,6 +9,43 @@
 namespace ouro::strong {
 namespace {
 
+/// `wanted_size` sums the values that were wanted so far.
+KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size) {
+  const std::uint64_t size = row.value.size() + row.meta.size();
+  if (with_value) wanted_size += size;
+  if (!with_value || wanted_size > txn_read_size_max) {
+    row.value = {};
+    row.meta.clear();
+  }
+  return {std::move(row), size};
+}
+
+/// Stops once the keys exceed the limits of a transaction.
+Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& reads) {
+  std::map<std::string, KeyState, std::less<>> found;
+  std::uint64_t wanted_size = 0, key_bytes = 0;
+  const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
+    const std::string_view key = row_name.substr(1);
+    if (found.size() > txn_range_keys_max || key_bytes > txn_range_key_bytes_max)
+      return ScanStep::stop;
+    if (found.contains(key)) return ScanStep::next;
+    std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
+    if (!row) return ScanStep::corrupt;
+    KeyState state = key_state_of(std::move(*row), reads.wants_value_in_range(key), wanted_size);
+    state.row.value = SharedBytes(std::string(state.row.value.view()));
+    found.emplace(key, std::move(state));
+    key_bytes += key.size();
+    return ScanStep::next;
+  };
+  for (const NamedRange& named : reads.ranges)
+    if (const Status scanned = scan_rows(rows, rows_of(named.range), nullptr, visit); !scanned)
+      return scanned.error();
+  std::vector<RangedKey> ranged;
+  ranged.reserve(found.size());
+  for (auto& [key, state] : found) ranged.push_back({key, std::move(state)});
+  return ranged;
+}
+
 /// `pending(key)` returns the overlay's row, or null.
 template <class Overlay>
 Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode mode,
@@ -31,13 +68,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
     if (!*stored) continue;
     std::optional<KeyRow> row = from_bytes<KeyRow>(**stored);
     if (!row) return corrupt_row(key);
-    state.size = row->value.size() + row->meta.size();
-    if (named.with_value) wanted_size += state.size;
-    if (!named.with_value || wanted_size > txn_read_size_max) {
-      row->value = {};
-      row->meta.clear();
-    }
-    state.row = std::move(*row);
+    state = key_state_of(std::move(*row), named.with_value, wanted_size);
   }
   if (!reads.receipt.empty()) {
     Result<std::optional<SharedBytes>> stored = get(row_key(RowKind::receipt, reads.receipt));
@@ -50,11 +81,14 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
 }  // namespace
 
 Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
+  if (!reads.ranges.empty()) return Error{ErrorCode::would_block, "a range needs a scan"};
   const auto pending = [this](const std::string& key) { return journal_.pending(key); };
-  return read_through(pending, effects_.rows(), ReadMode::cached, reads, journal_.time());
+  return read_through(pending, effects_.rows(), ReadMode::cached, reads,
+                      journal_.key_time() + journal_.lead());
 }
 
 void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
+  if (!reads.ranges.empty()) return read_ranges(reads, std::move(done));
   Result<SeenRows> seen = try_read(reads);
   if (seen || seen.error().code != ErrorCode::would_block) {
     effects_.defer(
@@ -69,7 +103,8 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
   for (const NamedKey& named : reads.keys) copy(row_key(RowKind::key, named.key));
   copy(row_key(RowKind::receipt, reads.receipt));
   effects_.offload(
-      [reads, copies = std::move(copies), time = journal_.time()](const Rows& rows) {
+      [reads, copies = std::move(copies),
+       time = journal_.key_time() + journal_.lead()](const Rows& rows) {
         const auto pending = [&copies](const std::string& key) {
           const auto found = copies.find(key);
           return found == copies.end() ? nullptr : &found->second;
@@ -77,6 +112,23 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
         return read_through(pending, rows, ReadMode::blocking, reads, time);
       },
       std::move(done));
+}
+
+// The rows are held, so once the earlier writes are applied no pending write concerns them.
+void KeyReader::read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
+  auto job = [reads = std::move(reads),
+              time = journal_.key_time() + journal_.lead()](const Rows& rows) -> Result<SeenRows> {
+    const auto none = [](const std::string&) -> const Journal::PendingRow* { return nullptr; };
+    Result<SeenRows> seen = read_through(none, rows, ReadMode::blocking, reads, time);
+    if (!seen) return seen;
+    Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads);
+    if (!ranged) return ranged.error();
+    seen->read.ranged = std::move(*ranged);
+    return seen;
+  };
+  journal_.after_apply([this, job = std::move(job), done = std::move(done)]() mutable {
+    effects_.offload(std::move(job), std::move(done));
+  });
 }
 
 }  // namespace ouro::strong

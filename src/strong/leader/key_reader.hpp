@@ -14,17 +14,19 @@ struct SeenRows {
 
 class KeyReader {
  public:
-  KeyReader(Effects& effects, const Journal& journal) : effects_(effects), journal_(journal) {}
+  KeyReader(Effects& effects, Journal& journal) : effects_(effects), journal_(journal) {}
 
-  /// Error would_block if the disk is needed.
+  /// Error would_block if the disk is needed, as it is for a range.
   Result<SeenRows> try_read(const ReadSet& reads) const;
 
   /// Calls `done` later. The caller holds the rows until then, so that they cannot change.
   void read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done);
 
  private:
+  void read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done);
+
   Effects& effects_;
-  const Journal& journal_;
+  Journal& journal_;
 };
 
 }  // namespace ouro::strong

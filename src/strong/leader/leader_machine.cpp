@@ -19,10 +19,14 @@
 namespace ouro::strong {
 namespace {
 
-/// Shard time is logged this often while leases exist, and while anything else can expire. A change
-/// of leader extends lifetimes by at most this, a tick and the time without a leader.
+/// Below feature level 3, the time is logged this often while leases exist, and while anything else
+/// can expire, because a successor of release 0.2.0 resumes from the logged time.
 constexpr ShardTime lease_stamp_interval_ms = 200;
 constexpr ShardTime idle_stamp_interval_ms = 4950;
+/// From then on a successor adds what it has seen pass since, so the logged time counts only after
+/// a crash of the replicas.
+constexpr ShardTime stamp_interval_min_ms = 1000;
+constexpr ShardTime stamp_interval_max_ms = 60'000;
 constexpr Duration load_retry_interval = std::chrono::seconds(1);
 
 /// Requests that end work or keep leases alive are admitted even under overload. So are polls, of
@@ -33,6 +37,7 @@ bool is_urgent(const ShardRequest& request) {
   return std::holds_alternative<ResolveCall>(request) ||
          std::holds_alternative<InquireCall>(request) ||
          std::holds_alternative<ReleaseCall>(request) ||
+         std::holds_alternative<EndedCall>(request) || std::holds_alternative<UnpinCall>(request) ||
          std::holds_alternative<UnlockCall>(request) || std::holds_alternative<PollCall>(request);
 }
 
@@ -81,6 +86,7 @@ class LeaderMachine final : public ShardMachine {
       if (now >= load_at_) load();
       return;
     }
+    term_.journal.observe_time();
     leases_.tick(now);
     term_.holds.tick(now);
     delivery_.tick();
@@ -90,6 +96,10 @@ class LeaderMachine final : public ShardMachine {
     log_time();
     sweeper_.tick();
     term_.effects.drain();
+  }
+
+  void checkpoint() override {
+    if (loaded_ && needs_time()) term_.journal.write(RowChanges());
   }
 
   void stop() override { term_.calls.stop(term_.host.proposed()); }
@@ -112,7 +122,9 @@ class LeaderMachine final : public ShardMachine {
       term_.locks = std::move(stored->locks);
       for (HoldRow& hold : stored->holds) participant_.restore(std::move(hold));
       for (DecisionRow& decision : stored->decisions) delivery_.add(std::move(decision), 0);
+      started_ = term_.journal.time();
       leases_.start();
+      sweeper_.tick();
     } else {
       load_failure_ = storage_failure(stored.error());
       load_at_ = term_.host.now() + load_retry_interval;
@@ -125,12 +137,23 @@ class LeaderMachine final : public ShardMachine {
     }
   }
 
+  bool needs_time() const { return term_.leases.any_live() || sweeper_.has_work(); }
+
+  ShardTime stamp_interval() const {
+    if (!term_.journal.extended())
+      return term_.leases.any_live() ? lease_stamp_interval_ms : idle_stamp_interval_ms;
+    const ShardTime stamp = term_.journal.stamp();
+    // A crash then costs at most half of a lease's remaining time, and half of a term's progress.
+    const ShardTime remaining = std::max(term_.leases.next_deadline(), stamp) - stamp;
+    const ShardTime led = std::max(stamp, started_) - started_;
+    return std::clamp(std::min(remaining / 2, led), stamp_interval_min_ms, stamp_interval_max_ms);
+  }
+
   void log_time() {
-    if (!term_.journal.all_committed()) return;
-    const ShardTime unlogged = term_.journal.time() - term_.journal.stamp();
-    if ((term_.leases.any_live() && unlogged >= lease_stamp_interval_ms) ||
-        (sweeper_.has_work() && unlogged >= idle_stamp_interval_ms))
-      term_.journal.write(RowChanges());
+    Journal& journal = term_.journal;
+    if (journal.all_committed() && needs_time() &&
+        (journal.anchor_moved() || journal.time() - journal.stamp() >= stamp_interval()))
+      journal.write(RowChanges());
   }
 
   void refuse(CallHandle call, FailureCode code, const char* detail) {
@@ -139,6 +162,9 @@ class LeaderMachine final : public ShardMachine {
 
   void dispatch(CallHandle call, ShardRequest request) {
     leases_.expire();
+    const ShardTime key_time = term_.journal.key_time();
+    sweeper_.expire(key_time);
+    if (term_.journal.extended()) call.arrived = key_time + term_.journal.lead();
     std::visit([this, call](auto& each) { handle(call, each); }, request);
   }
 
@@ -154,8 +180,13 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, PrepareCall& it) { participant_.prepare(call, std::move(it)); }
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
-  void handle(CallHandle call, HoldCall& it) { reads_.hold(call, std::move(it)); }
-  void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, it); }
+  void handle(CallHandle call, HoldCall& request) {
+    // A cut is read later, so it cannot look for overdue keys by itself.
+    if (request.range && call.arrived != 0 && sweeper_.next_expiry() <= call.arrived)
+      return term_.calls.respond(call, overdue_key());
+    reads_.hold(call, std::move(request));
+  }
+  void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, std::move(it)); }
   void handle(CallHandle call, CutCall& it) { read_coordinator_.cut(call, std::move(it)); }
   void handle(CallHandle call, PageCall& it) { reads_.page(call, std::move(it)); }
   void handle(CallHandle call, PollCall& it) { events_.poll(call, std::move(it)); }
@@ -165,6 +196,8 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, AwaitCall& it) { leases_.await(call, it); }
   void handle(CallHandle call, UnlockCall& it) { leases_.unlock(call, it); }
   void handle(CallHandle call, LocksCall& it) { leases_.list(call, it); }
+  void handle(CallHandle call, EndedCall& it) { leases_.ended(call, std::move(it)); }
+  void handle(CallHandle call, UnpinCall& it) { reads_.unpin(call, it); }
 
   TermContext term_;
   Delivery delivery_{term_};
@@ -177,6 +210,7 @@ class LeaderMachine final : public ShardMachine {
   Sweeper sweeper_{term_};
 
   bool loaded_ = false;
+  ShardTime started_ = 0;  // serving time
   Instant load_at_ = Instant::max();
   std::optional<Failure> load_failure_;
   std::vector<std::pair<CallHandle, ShardRequest>> early_;  // arrived during the load

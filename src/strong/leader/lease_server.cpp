@@ -8,8 +8,11 @@ namespace {
 
 /// Bounds the work of one turn of the loop.
 constexpr std::size_t lease_expiries_per_turn = 1024;
-constexpr std::size_t lease_collections_max = 32;
-constexpr Duration lease_collection_timeout = std::chrono::seconds(2);
+/// A revocation waits this long for the rows of its keys to go, so that their events usually
+/// precede its response.
+constexpr Duration revocation_wait = std::chrono::milliseconds(500);
+/// In one response. More than these have ended only for the moment after a mass expiry.
+constexpr std::size_t ended_leases_max = 16'384;
 
 }  // namespace
 
@@ -18,7 +21,7 @@ void LeaseServer::start() {
   std::vector<Revision> outdated;
   for (const auto& [id, record] : term_.leases.records()) {
     if (record.row.ended)
-      uncollected_.push_back(id);
+      collector_.add(id);
     else if (id < recovered)
       outdated.push_back(id);
   }
@@ -56,8 +59,10 @@ void LeaseServer::lease(CallHandle call, const LeaseCall& request) {
   if (!term_.leases.records().contains(request.lease))
     return term_.calls.respond_written(call, ticket, Acknowledged());
   term_.calls.depends_on(call, ticket);
+  if (term_.journal.extended())
+    call.deadline = std::min(call.deadline, term_.host.now() + revocation_wait);
   revokers_.emplace(request.lease, call);
-  collect();
+  collector_.collect();
 }
 
 void LeaseServer::acquire(CallHandle call, AcquireCall request) {
@@ -118,6 +123,21 @@ void LeaseServer::list(CallHandle call, const LocksCall& request) {
   respond_unwritten(call, std::move(held));
 }
 
+void LeaseServer::ended(CallHandle call, EndedCall request) {
+  EndedLeases ended;
+  if (request.range)
+    ended = {term_.leases.ended_in(*request.range),
+             first_revision(term_.journal.position().recovered_era)};
+  else
+    ended.ids = term_.leases.ended_among(std::move(request.leases));
+  if (ended.ids.size() > ended_leases_max)
+    return term_.calls.respond(
+        call, Failure{FailureCode::overloaded,
+                      "the keys of many ended leases are still being deleted; retry shortly"});
+  // The end of another lease, or a renewal, need not have committed.
+  term_.calls.respond_read(call, ended.ids.empty() ? 0 : term_.journal.last(), std::move(ended));
+}
+
 void LeaseServer::expire() {
   if (!term_.leases.any_live()) return;
   const ShardTime now = term_.journal.time();
@@ -133,7 +153,7 @@ void LeaseServer::expire() {
 
 void LeaseServer::tick(Instant now) {
   expire();
-  collect();
+  collector_.collect();
   for (auto at = lock_waiters_.begin(); at != lock_waiters_.end();) {
     const auto& [token, waiter] = *at;
     if (waiter.until > now) {
@@ -145,8 +165,11 @@ void LeaseServer::tick(Instant now) {
   }
   std::erase_if(revokers_, [&](const auto& revoker) {
     if (revoker.second.deadline > now) return false;
-    term_.calls.respond(revoker.second, Failure{FailureCode::timeout,
-                                                "the lease's keys are not deleted yet", true});
+    if (term_.journal.extended())
+      term_.calls.respond_written(revoker.second, term_.journal.last(), Acknowledged());
+    else
+      term_.calls.respond(revoker.second, Failure{FailureCode::timeout,
+                                                  "the lease's keys are not deleted yet", true});
     return true;
   });
 }
@@ -178,7 +201,7 @@ Ticket LeaseServer::end(Revision lease, std::vector<Revision>& affected) {
   RowChanges changes;
   term_.locks.remove_lease(lease, changes, affected);
   term_.leases.end(lease, changes);
-  if (term_.leases.records().contains(lease)) uncollected_.push_back(lease);
+  if (term_.leases.records().contains(lease)) collector_.add(lease);
   return term_.journal.write(std::move(changes));
 }
 
@@ -192,30 +215,10 @@ void LeaseServer::wake(const std::vector<Revision>& tokens) {
   }
 }
 
-void LeaseServer::collect() {
-  while (!uncollected_.empty() && collecting_ < lease_collections_max &&
-         !term_.journal.congested()) {
-    const Revision lease = uncollected_.front();
-    uncollected_.pop_front();
-    ++collecting_;
-    coordinator_.tidy_lease(lease, term_.host.now() + lease_collection_timeout,
-                            [this, lease](bool succeeded) { collected(lease, succeeded); });
-  }
-}
-
-void LeaseServer::collected(Revision lease, bool succeeded) {
-  --collecting_;
-  if (term_.leases.records().contains(lease)) {
-    uncollected_.push_back(lease);
-  } else {
-    const auto [first, last] = revokers_.equal_range(lease);
-    for (auto at = first; at != last; ++at)
-      term_.journal.after_commit(term_.journal.last(), [this, call = at->second] {
-        term_.calls.respond(call, Acknowledged());
-      });
-    revokers_.erase(first, last);
-  }
-  if (succeeded) collect();  // after a failure, the next tick does
+void LeaseServer::collected(Revision lease) {
+  const auto [first, last] = revokers_.equal_range(lease);
+  for (auto at = first; at != last; ++at) term_.calls.respond(at->second, Acknowledged());
+  revokers_.erase(first, last);
 }
 
 }  // namespace ouro::strong

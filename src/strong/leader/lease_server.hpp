@@ -2,20 +2,21 @@
 #pragma once
 
 #include "strong/leader/coordinator.hpp"
+#include "strong/leader/lease_collector.hpp"
 #include "strong/leader/term_context.hpp"
 
-#include <deque>
 #include <map>
 #include <vector>
 
 namespace ouro::strong {
 
 /// Lease and lock rows are never held, so every request is decided at once. One write ends a lease
-/// and frees its places; its keys are deleted afterwards, by transactions.
+/// and frees its places. Its keys do not exist from then on, because whatever reads one asks here;
+/// their rows are deleted afterwards.
 class LeaseServer {
  public:
   LeaseServer(TermContext& term, Coordinator& coordinator)
-      : term_(term), coordinator_(coordinator) {}
+      : term_(term), collector_(term, coordinator, [this](Revision lease) { collected(lease); }) {}
 
   /// After the tables are restored. Ends the leases from before a recovery.
   void start();
@@ -26,6 +27,7 @@ class LeaseServer {
   void await(CallHandle call, const AwaitCall& request);
   void unlock(CallHandle call, const UnlockCall& request);
   void list(CallHandle call, const LocksCall& request);
+  void ended(CallHandle call, EndedCall request);
 
   /// Ends leases whose deadline has passed.
   void expire();
@@ -46,15 +48,12 @@ class LeaseServer {
   Ticket end(Revision lease, std::vector<Revision>& affected);
   /// Responds to the waiters of these tokens once the latest write has committed.
   void wake(const std::vector<Revision>& tokens);
-  void collect();
-  void collected(Revision lease, bool succeeded);
+  void collected(Revision lease);
 
   TermContext& term_;
-  Coordinator& coordinator_;
+  LeaseCollector collector_;
   std::multimap<Revision, LockWaiter> lock_waiters_;  // by token
   std::multimap<Revision, CallHandle> revokers_;      // by lease; they wait for its keys to go
-  std::deque<Revision> uncollected_;                  // ended leases that still have keys
-  std::size_t collecting_ = 0;
 };
 
 }  // namespace ouro::strong

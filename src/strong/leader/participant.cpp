@@ -1,5 +1,6 @@
 #include "strong/leader/participant.hpp"
 
+#include "base/check.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <utility>
@@ -63,9 +64,11 @@ void Participant::granted(const UniqueId& attempt) {
 
 void Participant::answer(CallHandle call, const Prepare& prepare) {
   // The commit of the prepare also commits every pending row that is read here.
-  auto read = [this, call, ticket = prepare.ticket,
+  auto read = [this, call, ticket = prepare.ticket, reads = prepare.row.reads,
                revision = prepare.row.revision](Result<SeenRows> seen) {
     if (!seen) return term_.calls.respond(call, storage_failure(seen.error()));
+    if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
+      return term_.calls.respond(call, *failure);
     seen->read.revision = revision;
     term_.journal.after_commit(ticket, [this, call, rows = std::move(seen->read)]() mutable {
       term_.calls.respond(call, std::move(rows));
@@ -101,7 +104,9 @@ void Participant::cancel(const UniqueId& attempt) {
 }
 
 Ticket Participant::conclude(const UniqueId& attempt, Part part) {
-  term_.holds.release(prepares_.extract(attempt).mapped().hold);
+  const Prepare prepare = std::move(prepares_.extract(attempt).mapped());
+  check(prepare.row.revision != 0 && (!part.has_effect() || part.revision == prepare.row.revision));
+  term_.holds.release(prepare.hold);
   return term_.journal.write(std::move(part),
                              {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
 }

@@ -14,6 +14,8 @@ namespace {
 constexpr std::uint32_t reader_lifetime_ms_first = 1000;
 constexpr std::uint32_t reader_lifetime_ms_max = 8000;
 constexpr Duration release_timeout = std::chrono::seconds(2);
+/// A cut that does not include shard 0 goes on without its response after this time.
+constexpr Duration optional_lease_timeout = std::chrono::milliseconds(300);
 
 }  // namespace
 
@@ -22,8 +24,11 @@ struct ReadCoordinator::Reading {
   TxnPlan plan{};  // of a cut: shards without keys
   Txn txn{};
   std::optional<KeyRange> range{};  // of a cut
+  bool watched = false;
   std::uint32_t lifetime_ms = reader_lifetime_ms_first;
-  std::vector<Held> held{};
+  std::vector<Held> held{};  // their rows are moved to `reads`
+  std::vector<ShardRead> reads{};
+  std::optional<EndedLeases> ended{};
   std::size_t releasing = 0;
   bool lost = false;
 };
@@ -33,8 +38,8 @@ void ReadCoordinator::read(CallHandle call, Txn txn, TxnPlan plan) {
 }
 
 void ReadCoordinator::cut(CallHandle call, CutCall request) {
-  const auto reading =
-      std::make_shared<Reading>(Reading{.call = call, .range = std::move(request.range)});
+  const auto reading = std::make_shared<Reading>(
+      Reading{.call = call, .range = std::move(request.range), .watched = request.watched});
   for (std::uint32_t shard = 0; shard < term_.layout.shards; ++shard)
     if (std::ranges::find(request.shards, shard) != request.shards.end())
       reading->plan.shards.push_back({shard});
@@ -47,24 +52,47 @@ void ReadCoordinator::hold_next(const Shared& reading) {
   const ShardPlan& next = reading->plan.shards[reading->held.size()];
   auto done = [this, reading, &next](ShardResponse response) {
     auto* const held = std::get_if<Held>(&response);
-    if (held == nullptr || held->read.keys.size() != next.reads.keys.size()) {
-      term_.calls.respond(reading->call, participant_failure(next.shard, std::move(response)));
-      reading->call.id = 0;
-      return release_all(reading);
-    }
-    reading->held.push_back(std::move(*held));
-    if (reading->held.size() < reading->plan.shards.size()) return hold_next(reading);
-    release_all(reading);
+    if (held == nullptr || held->read.keys.size() != next.reads.keys.size())
+      return give_up(reading, participant_failure(next.shard, std::move(response)));
+    reading->reads.push_back(std::move(held->read));
+    reading->held.push_back({held->hold, held->position});
+    if (reading->held.size() < reading->plan.shards.size() && !is_conclusive(reading->reads))
+      return hold_next(reading);
+    ask_for_leases(reading);
   };
-  term_.effects.send(next.shard, HoldCall{next.reads, reading->range, reading->lifetime_ms},
+  term_.effects.send(next.shard,
+                     HoldCall{next.reads, reading->range, reading->lifetime_ms, reading->watched},
                      reading->call.deadline, std::move(done));
+}
+
+void ReadCoordinator::ask_for_leases(const Shared& reading) {
+  const EndedCall request{leases_named_by(reading->reads), reading->range};
+  if (!term_.journal.extended() || (request.leases.empty() && !request.range))
+    return release_all(reading);
+  const bool needed = !request.range || reading->plan.shards[0].shard == 0;
+  Instant deadline = reading->call.deadline;
+  if (!needed) deadline = std::min(deadline, term_.host.now() + optional_lease_timeout);
+  term_.effects.send(0, request, deadline, [this, reading, needed](ShardResponse response) {
+    if (auto* const ended = std::get_if<EndedLeases>(&response))
+      reading->ended = std::move(*ended);
+    else if (needed)
+      return give_up(reading, participant_failure(0, std::move(response)));
+    release_all(reading);
+  });
+}
+
+void ReadCoordinator::give_up(const Shared& reading, const Failure& failure) {
+  term_.calls.respond(reading->call, failure);
+  reading->call.id = 0;
+  release_all(reading);
 }
 
 void ReadCoordinator::release_all(const Shared& reading) {
   reading->releasing = reading->held.size();
   for (std::size_t at = 0; at < reading->held.size(); ++at) {
-    term_.effects.send(reading->plan.shards[at].shard, ReleaseCall{reading->held[at].hold},
-                       term_.host.now() + release_timeout,
+    ReleaseCall request{reading->held[at].hold};
+    if (reading->range) request.ended = reading->ended;
+    term_.effects.send(reading->plan.shards[at].shard, request, term_.host.now() + release_timeout,
                        [this, reading](const ShardResponse& response) {
                          const auto* const verdict = std::get_if<Verdict>(&response);
                          if (verdict == nullptr || verdict->aborted) reading->lost = true;
@@ -79,19 +107,21 @@ void ReadCoordinator::finish(const Shared& reading) {
       return term_.calls.respond(reading->call, holds_timed_out());
     reading->lost = false;
     reading->held.clear();
+    reading->reads.clear();
+    reading->ended.reset();
     reading->lifetime_ms = std::min(2 * reading->lifetime_ms, reader_lifetime_ms_max);
     return hold_next(reading);
   }
   Cut cut;
-  std::vector<ShardRead> reads;
-  reads.reserve(reading->held.size());
-  for (Held& held : reading->held) {
+  for (const Held& held : reading->held) {
     cut.pins.push_back(held.hold);
     cut.positions.push_back(held.position);
-    reads.push_back(std::move(held.read));
   }
   if (reading->range) return term_.calls.respond(reading->call, std::move(cut));
-  Evaluation evaluation = evaluate(reading->txn, reading->plan, reads, {term_.leases, term_.locks});
+  const Environment environment{.leases = term_.leases,
+                                .locks = term_.locks,
+                                .ended = reading->ended.value_or(EndedLeases())};
+  Evaluation evaluation = evaluate(reading->txn, reading->plan, reading->reads, environment);
   term_.calls.respond(reading->call, response_of(std::move(evaluation.outcome)));
 }
 

@@ -1,39 +1,56 @@
 #include "strong/leader/read_server.hpp"
 
+#include "strong/leader/coordinator.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ouro::strong {
 namespace {
 
 constexpr Duration pin_idle_max = std::chrono::seconds(60);
-/// Beyond it, the cut that was used least recently is lost.
+/// Beyond it, a cut whose list is finished is lost, or else the one that was used least recently.
 constexpr std::size_t pins_max = 1024;
 constexpr std::size_t shard_page_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t listed_item_overhead = 64;
 
-Result<Page> scan_page(const Rows& rows, const PageCall& request, const engine::Snapshot& snapshot,
-                       ShardTime time) {
+constexpr Duration held_lease_timeout = std::chrono::seconds(1);
+
+/// What a page is read from.
+struct PageSource {
+  std::shared_ptr<const engine::Snapshot> snapshot;
+  std::shared_ptr<const EndedLeases> ended;  // may be null
+  ShardTime time = 0;                        // for the remaining TTLs
+  ShardTime arrived = 0;                     // see CallHandle
+};
+
+Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSource& source) {
   const std::size_t bytes_max = std::min<std::size_t>(request.bytes_max, shard_page_bytes_max);
   Page page;
   std::size_t bytes = 0;
+  bool overdue = false;
   const auto visit = [&](std::string_view key, const SharedBytes& stored) {
     page.more =
         !page.items.empty() && (page.items.size() >= request.items_max || bytes >= bytes_max);
     if (page.more) return ScanStep::stop;
     std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
     if (!row) return ScanStep::corrupt;
+    if (source.ended && source.ended->contains(row->lease)) return ScanStep::next;
+    overdue = is_overdue(row->expires, source.arrived);
+    if (overdue) return ScanStep::stop;
     const std::size_t size = row->value.size();
     row->value = request.values ? SharedBytes(std::string(row->value.view())) : SharedBytes();
     bytes += listed_item_overhead + key.size() + row->content_type.size() + row->meta.size() +
              row->value.size();
-    page.items.push_back({std::string(key.substr(1)), value_of(std::move(*row), time), size});
+    page.items.push_back(
+        {std::string(key.substr(1)), value_of(std::move(*row), source.time), size});
     return ScanStep::next;
   };
-  const Status scanned = scan_rows(rows, rows_of(request.range), &snapshot, visit);
-  if (!scanned) return scanned.error();
+  const Status scanned = scan_rows(rows, rows_of(request.range), source.snapshot.get(), visit);
+  if (!scanned) return storage_failure(scanned.error());
+  if (overdue) return overdue_key();
   return page;
 }
 
@@ -42,7 +59,8 @@ Result<Page> scan_page(const Rows& rows, const PageCall& request, const engine::
 void ReadServer::hold(CallHandle call, HoldCall request) {
   const UniqueId id = term_.next_id();
   Claims claims = claims_of(request.reads);
-  if (request.range) claims.range = rows_of(*request.range);
+  if (request.range) claims.ranges.push_back({rows_of(*request.range)});
+  if (request.watched) term_.journal.watch();
   auto done = [this, call, id, request = std::move(request)](bool held) {
     if (held) return granted(call, id, request);
     drop(id);
@@ -62,44 +80,79 @@ void ReadServer::granted(CallHandle call, const UniqueId& id, const HoldCall& re
     });
     return;
   }
-  term_.reader.read(request.reads, [this, call, id, position](Result<SeenRows> seen) {
-    if (seen) return term_.calls.respond(call, Held{id, position, std::move(seen->read)});
+  term_.reader.read(request.reads, [this, call, id, position,
+                                    reads = request.reads](Result<SeenRows> seen) {
+    const std::optional<Failure> failure =
+        seen ? term_.remover.check_overdue(call, reads, seen->read) : storage_failure(seen.error());
+    if (!failure) return term_.calls.respond(call, Held{id, position, std::move(seen->read)});
     drop(id);
-    term_.calls.respond(call, storage_failure(seen.error()));
+    term_.calls.respond(call, *failure);
   });
 }
 
-void ReadServer::release(CallHandle call, const ReleaseCall& request) {
+void ReadServer::release(CallHandle call, ReleaseCall request) {
   const auto found = holds_.find(request.hold);
   if (found == holds_.end() || found->second.expires == Instant::max())
     return term_.calls.respond(call, Verdict{true});
   drop(request.hold);
+  if (const auto pin = pins_.find(request.hold); pin != pins_.end() && request.ended)
+    pin->second.ended = std::make_shared<const EndedLeases>(std::move(*request.ended));
   term_.calls.respond_read(call, term_.journal.last(), Verdict{false});
 }
 
 void ReadServer::page(CallHandle call, PageCall request) {
-  if (request.pin) {
-    const auto found = pins_.find(*request.pin);
-    if (found == pins_.end())
-      return term_.calls.respond(
-          call, Failure{FailureCode::cursor_too_old,
-                        "the snapshot was idle for 60 seconds or lost with a leader; start again"});
-    found->second.used = term_.host.now();
-    return scan(call, std::move(request), found->second);
-  }
+  if (!request.pin) return page_now(call, std::move(request), false);
+  const auto found = pins_.find(*request.pin);
+  if (found == pins_.end())
+    return term_.calls.respond(
+        call,
+        Failure{FailureCode::cursor_too_old,
+                "the snapshot was idle for 60 seconds, was lost with a leader, or gave way to " +
+                    std::to_string(pins_max) + " other unfinished ones; start again"});
+  found->second.used = term_.host.now();
+  found->second.finished = false;
+  call.arrived = 0;  // the cut had no overdue key at its moment
+  scan(call, std::move(request), found->second);
+}
+
+void ReadServer::unpin(CallHandle call, const UnpinCall& request) {
+  if (const auto found = pins_.find(request.pin); found != pins_.end())
+    found->second.finished = true;
+  term_.calls.respond(call, Acknowledged());
+}
+
+void ReadServer::page_now(CallHandle call, PageCall request, bool exact) {
   const UniqueId id = term_.next_id();
-  Claims claims{.range = rows_of(request.range)};
-  auto done = [this, call, id, request = std::move(request)](bool held) mutable {
+  Claims claims{.ranges = {{rows_of(request.range)}}};
+  auto done = [this, call, id, exact, request = std::move(request)](bool held) mutable {
     if (!held) {
       drop(id);
       return term_.calls.respond(call, holds_timed_out());
     }
-    term_.journal.after_apply([this, call, id, wanted = std::move(request)]() mutable {
-      scan(call, std::move(wanted), pin_now());
+    if (!exact) return scan_held(call, std::move(request), id, nullptr);
+    const EndedCall asked{.range = request.range};
+    auto answered = [this, call, id, wanted = std::move(request)](ShardResponse response) mutable {
+      if (auto* const ended = std::get_if<EndedLeases>(&response))
+        return scan_held(call, std::move(wanted), id,
+                         std::make_shared<const EndedLeases>(std::move(*ended)));
       drop(id);
-    });
+      term_.calls.respond(call, participant_failure(0, std::move(response)));
+    };
+    term_.effects.send(0, asked, std::min(call.deadline, term_.host.now() + held_lease_timeout),
+                       std::move(answered));
   };
   holds_[id].hold = term_.holds.acquire(std::move(claims), call.deadline, std::move(done));
+}
+
+void ReadServer::scan_held(CallHandle call, PageCall request, const UniqueId& hold,
+                           std::shared_ptr<const EndedLeases> ended) {
+  term_.journal.after_apply(
+      [this, call, hold, wanted = std::move(request), known = std::move(ended)]() mutable {
+        Pin pin = pin_now();
+        pin.ended = std::move(known);
+        scan(call, std::move(wanted), pin);
+        drop(hold);
+      });
 }
 
 void ReadServer::tick(Instant now) {
@@ -113,28 +166,56 @@ void ReadServer::tick(Instant now) {
 }
 
 ReadServer::Pin ReadServer::pin_now() const {
-  return {term_.effects.rows().snapshot(), term_.journal.time(), term_.host.now()};
+  return {term_.effects.rows().snapshot(), term_.host.now()};
 }
 
 void ReadServer::keep(const UniqueId& id, Pin pin) {
   if (pins_.size() >= pins_max)
     pins_.erase(std::min_element(pins_.begin(), pins_.end(), [](const auto& a, const auto& b) {
-      return a.second.used < b.second.used;
+      return std::pair(!a.second.finished, a.second.used) <
+             std::pair(!b.second.finished, b.second.used);
     }));
   pins_.emplace(id, std::move(pin));
 }
 
 void ReadServer::scan(CallHandle call, PageCall request, const Pin& pin) {
-  const bool pinned = request.pin.has_value();
+  const PageSource source{pin.snapshot, pin.ended, term_.journal.key_time() + term_.journal.lead(),
+                          call.arrived};
+  const bool checked = pin.ended != nullptr || !term_.journal.extended();
   term_.effects.offload(
-      [request = std::move(request), pin](const Rows& rows) {
-        return scan_page(rows, request, *pin.snapshot, pin.time);
-      },
-      [this, call, pinned](Result<Page> page) {
-        if (!page) return term_.calls.respond(call, storage_failure(page.error()));
-        if (pinned) return term_.calls.respond(call, std::move(*page));
-        term_.calls.respond_read(call, 0, std::move(*page));
+      [request, source](const Rows& rows) { return scan_page(rows, request, source); },
+      [this, call, request, checked](Outcome<Page> page) mutable {
+        if (!page) return term_.calls.respond(call, page.error());
+        if (checked) return respond_page(call, request.pin.has_value(), std::move(*page));
+        check_leases(call, std::move(request), std::move(*page));
       });
+}
+
+// A lease that is live now was live when the rows were read. Of one that has ended, it is not known
+// whether it ended before that.
+void ReadServer::check_leases(CallHandle call, PageCall request, Page page) {
+  std::set<Revision> leases;
+  for (const Listed& item : page.items)
+    if (item.value.lease != 0) leases.insert(item.value.lease);
+  if (leases.empty()) return respond_page(call, request.pin.has_value(), std::move(page));
+  auto answered = [this, call, wanted = std::move(request),
+                   read = std::move(page)](ShardResponse response) mutable {
+    const auto* const ended = std::get_if<EndedLeases>(&response);
+    if (ended == nullptr)
+      return term_.calls.respond(call, participant_failure(0, std::move(response)));
+    if (ended->ids.empty()) return respond_page(call, wanted.pin.has_value(), std::move(read));
+    if (!wanted.pin) return page_now(call, std::move(wanted), true);
+    term_.calls.respond(call, Failure{FailureCode::cursor_too_old,
+                                      "the snapshot was taken while shard 0 was unavailable, and "
+                                      "the lease of one of its keys has ended; start again"});
+  };
+  term_.effects.send(0, EndedCall{{leases.begin(), leases.end()}}, call.deadline,
+                     std::move(answered));
+}
+
+void ReadServer::respond_page(CallHandle call, bool pinned, Page page) {
+  if (pinned) return term_.calls.respond(call, std::move(page));
+  term_.calls.respond_read(call, 0, std::move(page));
 }
 
 void ReadServer::drop(const UniqueId& id) {

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace ouro::strong {
 
@@ -14,8 +15,9 @@ class ReadServer {
   explicit ReadServer(TermContext& term) : term_(term) {}
 
   void hold(CallHandle call, HoldCall request);
-  void release(CallHandle call, const ReleaseCall& request);
+  void release(CallHandle call, ReleaseCall request);
   void page(CallHandle call, PageCall request);
+  void unpin(CallHandle call, const UnpinCall& request);
   void tick(Instant now);
 
  private:
@@ -25,14 +27,22 @@ class ReadServer {
   };
   struct Pin {
     std::shared_ptr<const engine::Snapshot> snapshot;
-    ShardTime time = 0;
     Instant used{};
+    std::shared_ptr<const EndedLeases> ended{};  // at its moment; null: not known
+    bool finished = false;                       // kept only for a repeat of the last page
   };
 
   void granted(CallHandle call, const UniqueId& id, const HoldCall& request);
   Pin pin_now() const;
   void keep(const UniqueId& id, Pin pin);
+  /// `exact`: asks for the ended leases while it holds the range, which delays its writers.
+  void page_now(CallHandle call, PageCall request, bool exact);
+  void scan_held(CallHandle call, PageCall request, const UniqueId& hold,
+                 std::shared_ptr<const EndedLeases> ended);
   void scan(CallHandle call, PageCall request, const Pin& pin);
+  /// For a page that was scanned without knowing the ended leases.
+  void check_leases(CallHandle call, PageCall request, Page page);
+  void respond_page(CallHandle call, bool pinned, Page page);
   void drop(const UniqueId& id);
 
   TermContext& term_;

@@ -1,6 +1,5 @@
 #include "strong/leader/stored_state.hpp"
 
-#include "base/coding.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/model/encoding.hpp"
 
@@ -46,7 +45,7 @@ Result<StoredState> load_stored_state(const Rows& rows) {
   const Result<std::optional<SharedBytes>> bytes = rows.get(state_key, {});
   if (!bytes) return bytes.error();
   if (!*bytes) return stored;  // every write includes this row, so the shard is empty
-  if (const std::uint64_t version = Reader(**bytes).varint(); version > row_format_version)
+  if (const std::uint64_t version = format_of_state_row(**bytes); version > row_format_version)
     return Error{ErrorCode::unsupported, "the shard has row format " + std::to_string(version) +
                                              ", which needs a newer version of Ouro"};
   const std::optional<StateRow> state = from_bytes<StateRow>(**bytes);

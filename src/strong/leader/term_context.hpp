@@ -6,6 +6,7 @@
 #include "strong/leader/hold_queue.hpp"
 #include "strong/leader/journal.hpp"
 #include "strong/leader/key_reader.hpp"
+#include "strong/leader/key_remover.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/plan.hpp"
@@ -29,6 +30,7 @@ struct TermContext {
   Calls calls{journal};
   HoldQueue holds{effects};
   KeyReader reader{effects, journal};
+  KeyRemover remover{journal, holds, reader};
   LeaseTable leases;  ///< Empty except in shard 0.
   LockTable locks;    ///< Empty except in shard 0.
   std::uint64_t last_serial = 0;

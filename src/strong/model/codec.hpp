@@ -2,6 +2,9 @@
 //
 // Integers, enumerators and booleans are varints. Strings and vectors begin with their length,
 // optionals with 0 or 1, and variants with their index.
+//
+// Members that format 2 added are listed with `io.added(...)`. Format 1 leaves them out, and so
+// can represent a value only if they all have their defaults.
 #pragma once
 
 #include "base/coding.hpp"
@@ -20,14 +23,36 @@ namespace ouro::strong {
 
 class FieldEncoder {
  public:
-  explicit FieldEncoder(std::string& out) : out_(out) {}
+  /// `extended`: writes format 2.
+  FieldEncoder(std::string& out, bool extended) : out_(out), extended_(extended) {}
 
   template <class... T>
   void operator()(const T&... values) {
     (put(values), ...);
   }
 
+  template <class... T>
+  void added(const T&... values) {
+    if (extended_)
+      (put(values), ...);
+    else
+      complete_ = complete_ && (is_default(values) && ...);
+  }
+
+  /// False if format 1 has left something out.
+  bool complete() const { return complete_; }
+
  private:
+  template <class T>
+  static bool is_default(const T& value) {
+    if constexpr (requires { value.has_value(); })
+      return !value.has_value();
+    else if constexpr (requires { value.empty(); })
+      return value.empty();
+    else
+      return value == T{};
+  }
+
   void put(const std::string& value) { put_sized(out_, value); }
   void put(const SharedBytes& value) { put_sized(out_, value.view()); }
 
@@ -58,6 +83,8 @@ class FieldEncoder {
   }
 
   std::string& out_;
+  bool extended_;
+  bool complete_ = true;
 };
 
 /// An enumeration needs a function `is_known(value)`.
@@ -73,6 +100,14 @@ class FieldDecoder {
   void operator()(T&... values) {
     (get(values), ...);
   }
+
+  template <class... T>
+  void added(T&... values) {
+    if (extended_) (get(values), ...);
+  }
+
+  /// What follows is in format 2.
+  void extend() { extended_ = true; }
 
   /// Everything was well formed, and nothing is left.
   bool finished() const { return valid_ && in_.finished(); }
@@ -123,6 +158,7 @@ class FieldDecoder {
   const SharedBytes& source_;
   Reader in_;
   bool valid_ = true;
+  bool extended_ = false;
 };
 
 }  // namespace ouro::strong

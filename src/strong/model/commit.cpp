@@ -6,36 +6,58 @@
 #include <utility>
 
 namespace ouro::strong {
+namespace {
 
-ShardTime append_part(Part part, bool watched, StateRow& state, RowChanges& changes) {
-  ShardTime earliest = no_expiry;
-  const auto expire_at = [&](ShardTime time, const std::string& key) {
-    changes.push_back({row_key(RowKind::expiry, time, key), SharedBytes()});
-    earliest = std::min(earliest, time);
+/// About a second of attempts. That covers the doubt after an election; after a longer outage the
+/// client should learn of it.
+constexpr unsigned overdue_attempts_max = 40;
+
+void append_events(const EventRow& events, const ValueRow& values, StateRow& state, Alarms& alarms,
+                   RowChanges& changes) {
+  changes.push_back(put_row(row_key(RowKind::events, ++state.position), events));
+  alarms.events = std::min(alarms.events, state.time + event_retention_ms);
+  if (values.values.empty()) return;
+  std::string bytes = to_bytes(values);
+  state.value_bytes += bytes.size();
+  changes.push_back({row_key(RowKind::values, state.position), SharedBytes(std::move(bytes))});
+  alarms.values = std::min(alarms.values, state.time + event_retention_ms);
+}
+
+}  // namespace
+
+void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+                 RowChanges& changes) {
+  const auto expire_at = [&](RowKind index, ShardTime time, const std::string& key) {
+    changes.push_back({row_key(index, time, key), SharedBytes()});
+    ShardTime& alarm = index == RowKind::expiry ? alarms.expiry : alarms.receipts;
+    alarm = std::min(alarm, time);
   };
   EventRow events{state.time};
+  ValueRow values{state.time};
   for (KeyWrite& write : part.writes) {
     KeyRow& row = write.row;
-    if (write.ttl_ms != 0) row.expires = state.time + write.ttl_ms + 1;
+    if (write.ttl_ms != 0) row.expires = terms.ttl_start + write.ttl_ms + 1;
     // A recovery has ended the lease, and the purge of its keys may have passed this one already.
     if (row.lease != 0 && row.lease < first_revision(state.recovered_era)) row = {};
     std::string key = row_key(RowKind::key, write.key);
     if (row.expires != write.previous_expires) {
       if (write.previous_expires != 0)
         changes.push_back(delete_row(row_key(RowKind::expiry, write.previous_expires, key)));
-      if (row.expires != 0) expire_at(row.expires, key);
+      if (row.expires != 0) expire_at(RowKind::expiry, row.expires, key);
     }
     changes.push_back(row.etag == 0 ? delete_row(std::move(key)) : put_row(std::move(key), row));
-    if (watched) events.events.push_back({std::move(write.key), row.etag});
+    if (!terms.watched) continue;
+    events.events.push_back({std::move(write.key), row.etag});
+    if (terms.extended && row.etag != 0)
+      values.values.push_back({std::move(row.content_type), std::move(row.value)});
   }
-  if (!events.events.empty())
-    changes.push_back(put_row(row_key(RowKind::events, ++state.position), events));
+  if (!events.events.empty()) append_events(events, values, state, alarms, changes);
   if (!part.receipt_id.empty()) {
     std::string key = row_key(RowKind::receipt, part.receipt_id);
-    expire_at(state.time + receipt_retention_ms, key);
+    expire_at(terms.extended ? RowKind::retention : RowKind::expiry,
+              state.time + receipt_retention_ms, key);
     changes.push_back({std::move(key), std::move(part.receipt)});
   }
-  return earliest;
 }
 
 bool is_aborted(const InquireCall& inquiry, bool running, const DecisionRow* decision) {
@@ -47,6 +69,7 @@ bool is_aborted(const InquireCall& inquiry, bool running, const DecisionRow* dec
 }
 
 bool RetryState::may_retry(const Failure& failure) {
+  if (failure.code == FailureCode::expiry_unconfirmed) return ++overdue_ < overdue_attempts_max;
   if (!failure.indeterminate) return failure.code == FailureCode::no_leader;
   in_doubt_ = true;
   return kind_ != Kind::write;

@@ -8,10 +8,24 @@
 
 namespace ouro::strong {
 
-/// Appends the key, receipt and expiry rows of `part` to `changes`, as of `state.time`. If
-/// `watched`, it also appends an event row and advances `state.position`. Returns the earliest
-/// expiry that it has added, or no_expiry.
-ShardTime append_part(Part part, bool watched, StateRow& state, RowChanges& changes);
+/// Lower bounds on when housekeeping is due. Writes lower them; the Sweeper raises them.
+struct Alarms {
+  ShardTime expiry = 0;  ///< Key time. The others are serving time.
+  ShardTime receipts = 0;
+  ShardTime events = 0;
+  ShardTime values = 0;
+};
+
+struct CommitTerms {
+  bool watched = false;
+  bool extended = false;    ///< The cluster is at feature level 3.
+  ShardTime ttl_start = 0;  ///< Key time.
+};
+
+/// Appends the key, receipt and expiry rows of `part` to `changes`, as of `state.time`, and lowers
+/// the alarms. In a watched bucket it also appends the events and advances `state.position`.
+void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+                 RowChanges& changes);
 
 /// Whether home tells a participant to abort its prepare. `decision` is null if the attempt has
 /// none, counting pending writes. The answer is valid only once leadership is confirmed.
@@ -38,6 +52,7 @@ class RetryState {
  private:
   Kind kind_;
   bool in_doubt_ = false;
+  unsigned overdue_ = 0;  // attempts that failed with expiry_unconfirmed
 };
 
 }  // namespace ouro::strong

@@ -40,14 +40,7 @@ Failure events_gone() {
           "the changes after this cursor are no longer kept; list the bucket and watch again"};
 }
 
-KeyRange range_of(const List& list) {
-  KeyRange range{std::max(list.prefix, list.start), list.prefix};
-  while (!range.end.empty() && range.end.back() == '\xff') range.end.pop_back();
-  if (!range.end.empty())
-    range.end.back() = static_cast<char>(static_cast<unsigned char>(range.end.back()) + 1);
-  if (!list.end.empty() && (range.end.empty() || list.end < range.end)) range.end = list.end;
-  return range;
-}
+KeyRange range_of(const List& list) { return keys_of(TxnRange{list.prefix, list.start, list.end}); }
 
 Page merge_shard_pages(std::vector<Page> pages, std::size_t limit) {
   std::optional<std::string> complete_to;

@@ -8,24 +8,35 @@
 namespace ouro::strong {
 namespace {
 
-constexpr std::uint64_t message_format_version = 1;
+/// Begins a row in format 2. A row in format 1 begins with a varint, which is never padded so.
+constexpr std::string_view extended_row_mark("\x80\x00", 2);
+
+/// Uses format 1 if that can represent the value, so that release 0.2.0 can read it.
+template <class T>
+std::string encode_fields(const T& value, std::string_view basic_mark,
+                          std::string_view extended_mark, std::string out) {
+  FieldEncoder basic(out.assign(basic_mark), false);
+  basic(value);
+  if (!basic.complete()) FieldEncoder(out.assign(extended_mark), true)(value);
+  return out;
+}
 
 template <class T>
 SharedBytes encode_versioned(const T& message) {
-  std::string out;
-  out.reserve(256);
-  FieldEncoder encoder(out);
-  encoder(message_format_version, message);
-  return SharedBytes(std::move(out));
+  std::string buffer;
+  buffer.reserve(256);
+  return SharedBytes(encode_fields(message, "\1", "\2", std::move(buffer)));
 }
 
 template <class T>
 std::optional<T> decode_versioned(const SharedBytes& bytes) {
   FieldDecoder decoder(bytes);
   std::uint64_t version = 0;
+  decoder(version);
+  if (version == 2) decoder.extend();
   std::optional<T> message(std::in_place);
-  decoder(version, *message);
-  if (version != message_format_version || !decoder.finished()) message.reset();
+  decoder(*message);
+  if (version < 1 || version > 2 || !decoder.finished()) message.reset();
   return message;
 }
 
@@ -47,15 +58,16 @@ Failure failure_of_call(const Error& error) {
 
 template <class T>
 std::string to_bytes(const T& value) {
-  std::string out;
-  FieldEncoder encoder(out);
-  encoder(value);
-  return out;
+  return encode_fields(value, "", extended_row_mark, {});
 }
 
 template <class T>
 std::optional<T> from_bytes(const SharedBytes& bytes) {
-  FieldDecoder decoder(bytes);
+  const bool extended = bytes.view().starts_with(extended_row_mark);
+  SharedBytes rest;
+  if (extended) rest = bytes.part(extended_row_mark.size());
+  FieldDecoder decoder(extended ? rest : bytes);
+  if (extended) decoder.extend();
   std::optional<T> value(std::in_place);
   decoder(*value);
   if (!decoder.finished()) value.reset();
@@ -78,10 +90,17 @@ template std::string to_bytes(const PlaceRow&);
 template std::optional<PlaceRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const EventRow&);
 template std::optional<EventRow> from_bytes(const SharedBytes&);
+template std::string to_bytes(const ValueRow&);
+template std::optional<ValueRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Cursor&);
 template std::optional<Cursor> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Txn&);
 template std::string to_bytes(const UniqueId&);
+
+std::uint64_t format_of_state_row(std::string_view bytes) {
+  if (bytes.starts_with(extended_row_mark)) bytes.remove_prefix(extended_row_mark.size());
+  return Reader(bytes).varint();
+}
 
 SharedBytes encode_shard_request(const ShardRequest& request) { return encode_versioned(request); }
 

@@ -19,6 +19,9 @@ std::string to_bytes(const T& value);
 template <class T>
 std::optional<T> from_bytes(const SharedBytes& bytes);
 
+/// StateRow::version, even of a row that cannot be decoded otherwise.
+std::uint64_t format_of_state_row(std::string_view bytes);
+
 template <class T>
 RowChange put_row(std::string key, const T& row) {
   return {std::move(key), SharedBytes(to_bytes(row))};

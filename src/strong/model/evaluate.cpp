@@ -1,5 +1,6 @@
 #include "strong/model/evaluate.hpp"
 
+#include "base/check.hpp"
 #include "base/hash.hpp"
 #include "strong/model/encoding.hpp"
 
@@ -53,6 +54,33 @@ Outcome<bool> passes(const Compare& compare, const KeyRow& row) {
   return orders(compare.op, *number, compare.number);
 }
 
+bool passes(const Compare& compare, const RangeResult& range) {
+  if (compare.target == Compare::Target::count)
+    return orders(compare.op, static_cast<std::int64_t>(range.count), compare.number);
+  const bool equal = compare.target == Compare::Target::etag ? range.etag == compare.etag
+                                                             : (range.count > 0) == compare.exists;
+  return equal == (compare.op == Compare::Op::equal);
+}
+
+bool exceeds_range_limits(std::span<const ShardRead> reads) {
+  std::size_t keys = 0, bytes = 0;
+  for (const ShardRead& read : reads) {
+    keys += read.ranged.size();
+    for (const RangedKey& each : read.ranged) bytes += each.key.size();
+  }
+  return keys > txn_range_keys_max || bytes > txn_range_key_bytes_max;
+}
+
+std::size_t returned_size(const OperationResult& result) {
+  std::size_t size = result.value.bytes.size() + result.value.meta.size();
+  if (!result.range) return size;
+  constexpr std::size_t item_overhead = 40;
+  for (const Listed& item : result.range->items)
+    size += item_overhead + item.key.size() + item.value.content_type.size() +
+            item.value.bytes.size() + item.value.meta.size();
+  return size;
+}
+
 bool lists_etag(const EtagList& list, Revision etag) {
   return etag != 0 && (list.any || std::ranges::find(list.etags, etag) != list.etags.end());
 }
@@ -74,12 +102,11 @@ class TxnRun {
   TxnRun(const TxnPlan& plan, std::span<const ShardRead> reads, const Environment& environment)
       : reads_(reads), environment_(environment) {
     for (std::size_t part = 0; part < reads.size(); ++part) {
-      const std::vector<NamedKey>& keys = plan.shards[part].reads.keys;
-      for (std::size_t at = 0; at < keys.size(); ++at) {
-        const KeyState& state = reads[part].keys[at];
-        if (keys[at].with_value) read_size_ += state.size;
-        slots_.emplace(keys[at].key, Slot{part, &state.row, state.row});
-      }
+      const ReadSet& named = plan.shards[part].reads;
+      for (std::size_t at = 0; at < named.keys.size(); ++at)
+        add_slot(named.keys[at].key, part, reads[part].keys[at], named.keys[at].with_value);
+      for (const RangedKey& each : reads[part].ranged)
+        add_slot(each.key, part, each.state, named.wants_value_in_range(each.key));
     }
   }
 
@@ -88,7 +115,8 @@ class TxnRun {
     if (auto failure = check_preconditions(txn)) return std::move(*failure);
     TxnResult result;
     for (const Compare& compare : txn.compare) {
-      const Outcome<bool> passed = passes(compare, slots_.at(compare.key).row);
+      const Outcome<bool> passed = compare.range ? passes(compare, summarize(*compare.range))
+                                                 : passes(compare, slots_.at(compare.key).row);
       if (!passed) return located(passed.error(), "compare", result.compared.size());
       result.compared.push_back(*passed);
       result.succeeded = result.succeeded && *passed;
@@ -97,10 +125,11 @@ class TxnRun {
     result.results.reserve(branch.size());
     std::size_t returned = 0;
     for (const Operation& operation : branch) {
-      Outcome<OperationResult> done = apply(operation, txn.caller);
+      Outcome<OperationResult> done =
+          operation.range ? apply_to_range(operation) : apply(operation, txn.caller);
       if (!done && branch.size() == 1) return done.error();
       if (!done) return located(done.error(), "operation", result.results.size());
-      returned += done->value.bytes.size() + done->value.meta.size();
+      returned += returned_size(*done);
       if (returned > txn_read_size_max) return txn_exceeds("returns", txn_read_size_max);
       result.results.push_back(std::move(*done));
     }
@@ -112,14 +141,71 @@ class TxnRun {
  private:
   struct Slot {
     std::size_t part = 0;
-    const KeyRow* before = nullptr;
+    const KeyRow* before = nullptr;  // as stored, even if its lease has ended
     KeyRow row{};
     std::uint64_t ttl_ms = 0;  // set by this transaction
     bool written = false;
     bool attaches = false;  // this transaction has set `row.lease`
   };
 
+  using Slots = std::map<std::string_view, Slot>;
+
+  void add_slot(std::string_view key, std::size_t part, const KeyState& state, bool with_value) {
+    const auto [slot, added] = slots_.try_emplace(key, Slot{part, &state.row});
+    if (!added || environment_.ended.contains(state.row.lease)) return;
+    slot->second.row = state.row;
+    if (with_value) read_size_ += state.size;
+  }
+
+  /// Visits the keys that exist in the range, in order.
+  template <class Visit>
+  void for_each_in(const TxnRange& range, Visit visit) {
+    const KeyRange keys = keys_of(range);
+    for (auto at = slots_.lower_bound(keys.start); at != slots_.end() && keys.contains(at->first);
+         ++at)
+      if (at->second.row.etag != 0) visit(at->first, at->second);
+  }
+
+  RangeResult summarize(const TxnRange& range) {
+    RangeResult summary;
+    for_each_in(range, [&summary](std::string_view key, const Slot& slot) {
+      ++summary.count;
+      summary.etag = hash64(format_revision(slot.row.etag), hash64(key, summary.etag));
+    });
+    summary.etag = std::max<Revision>(summary.etag, 1);
+    return summary;
+  }
+
+  Value value_in(const Slot& slot) const {
+    Value value = value_of(slot.row, reads_[slot.part].time);
+    if (slot.ttl_ms != 0) value.ttl_ms = slot.ttl_ms;
+    return value;
+  }
+
+  static void remove(Slot& slot) {
+    slot = Slot{slot.part, slot.before, {}, 0, slot.before->etag != 0};
+  }
+
+  OperationResult apply_to_range(const Operation& operation) {
+    RangeResult range = summarize(*operation.range);
+    for_each_in(*operation.range, [&](std::string_view key, Slot& slot) {
+      if (operation.kind == Operation::Kind::remove) return remove(slot);
+      Value& value = range.items.emplace_back(Listed{std::string(key), value_in(slot)}).value;
+      if (!operation.keys_only) return;
+      value.bytes = {};
+      value.meta.clear();
+    });
+    if (operation.kind == Operation::Kind::remove) range.etag = 0;
+    const bool existed = range.count > 0;
+    return {operation.kind, existed, {}, std::move(range)};
+  }
+
   std::optional<Failure> check_preconditions(const Txn& txn) const {
+    if (exceeds_range_limits(reads_))
+      return Failure{FailureCode::txn_too_large,
+                     "the ranges of the transaction have more than " +
+                         std::to_string(txn_range_keys_max) + " keys, or more than " +
+                         std::to_string(txn_range_key_bytes_max) + " bytes of keys; narrow them"};
     if (txn.fence)
       if (auto failure = environment_.locks.check_fence(*txn.fence)) return failure;
     if (txn.if_match || txn.if_none_match) {
@@ -142,12 +228,11 @@ class TxnRun {
     Slot& slot = slots_.at(operation.key);
     OperationResult result{operation.kind, slot.row.etag != 0};
     if (operation.kind == Operation::Kind::get) {
-      result.value = value_of(slot.row, reads_[slot.part].time);
-      if (slot.ttl_ms != 0) result.value.ttl_ms = slot.ttl_ms;
+      result.value = value_in(slot);
       return result;
     }
     if (operation.kind == Operation::Kind::remove) {
-      slot = Slot{slot.part, slot.before, {}, 0, slot.before->etag != 0};
+      remove(slot);
       return result;
     }
     if (operation.lease)
@@ -182,12 +267,16 @@ class TxnRun {
   }
 
   void store(const Operation& operation, SharedBytes value, Slot& slot) const {
-    if (operation.kind == Operation::Kind::put || slot.row.etag == 0) {
+    check(reads_[slot.part].revision > slot.before->etag);  // the ETags of a key rise
+    const bool creates = slot.row.etag == 0, replaces = operation.kind == Operation::Kind::put;
+    if (creates || replaces) {
       slot.row.content_type = operation.content_type;
-      slot.row.expires = 0;
       slot.row.lease = operation.lease.value_or(0);
-      slot.ttl_ms = 1000 * operation.ttl_seconds.value_or(environment_.default_ttl_seconds);
       slot.attaches = operation.lease.has_value();
+    }
+    if (creates || (replaces && !operation.keep_ttl)) {
+      slot.row.expires = 0;
+      slot.ttl_ms = 1000 * operation.ttl_seconds.value_or(environment_.default_ttl_seconds);
     }
     slot.row.meta = operation.meta;  // never kept: it may contain a digest of the old value
     slot.row.value = std::move(value);
@@ -220,14 +309,18 @@ class TxnRun {
     for (auto& [key, slot] : slots_) {
       if (!slot.written) continue;
       if (slot.attaches) evaluation.attached.push_back({slot.row.lease, std::string(key)});
-      evaluation.parts[slot.part].writes.push_back(
-          {std::string(key), std::move(slot.row), slot.ttl_ms, slot.before->expires});
+      std::vector<KeyWrite>& writes = evaluation.parts[slot.part].writes;
+      ShardTime expires = slot.before->expires;
+      // Watchers see the end of the old key before its successor.
+      if (slot.row.etag != 0 && environment_.ended.contains(slot.before->lease))
+        writes.push_back({std::string(key), {}, 0, std::exchange(expires, 0)});
+      writes.push_back({std::string(key), std::move(slot.row), slot.ttl_ms, expires});
     }
   }
 
   std::span<const ShardRead> reads_;
   const Environment& environment_;
-  std::map<std::string_view, Slot> slots_;
+  Slots slots_;
   std::uint64_t read_size_ = 0;
 };
 
@@ -258,6 +351,24 @@ bool Evaluation::has_effect() const {
   return !detached.empty() || std::ranges::any_of(parts, &Part::has_effect);
 }
 
+bool is_conclusive(std::span<const ShardRead> reads) {
+  return reads.back().receipt || exceeds_range_limits(reads);
+}
+
+std::vector<Revision> leases_named_by(std::span<const ShardRead> reads) {
+  std::vector<Revision> leases;
+  if (is_conclusive(reads)) return leases;
+  for (const ShardRead& read : reads) {
+    for (const KeyState& state : read.keys)
+      if (state.row.lease != 0) leases.push_back(state.row.lease);
+    for (const RangedKey& each : read.ranged)
+      if (each.state.row.lease != 0) leases.push_back(each.state.row.lease);
+  }
+  std::ranges::sort(leases);
+  leases.erase(std::unique(leases.begin(), leases.end()), leases.end());
+  return leases;
+}
+
 Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRead> reads,
                     const Environment& environment) {
   Evaluation evaluation = without_effect(plan, reads);
@@ -280,20 +391,23 @@ Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRe
   return evaluation;
 }
 
-Evaluation evaluate_lease_keys(Revision lease, const TxnPlan& plan,
+Evaluation evaluate_lease_keys(const std::vector<Attachment>& listed, const TxnPlan& plan,
                                std::span<const ShardRead> reads) {
   Evaluation evaluation = without_effect(plan, reads);
   evaluation.outcome = TxnResult{};
+  std::map<std::string_view, std::pair<Part*, const KeyRow*>> rows;
   for (std::size_t part = 0; part < reads.size(); ++part) {
     const std::vector<NamedKey>& keys = plan.shards[part].reads.keys;
-    for (std::size_t at = 0; at < keys.size(); ++at) {
-      const KeyRow& row = reads[part].keys[at].row;
-      if (row.lease == lease) {
-        if (!plan.traits.writes) continue;
-        evaluation.parts[part].writes.push_back({keys[at].key, {}, 0, row.expires});
-      }
-      evaluation.detached.push_back({lease, keys[at].key});
+    for (std::size_t at = 0; at < keys.size(); ++at)
+      rows[keys[at].key] = {&evaluation.parts[part], &reads[part].keys[at].row};
+  }
+  for (const Attachment& attachment : listed) {
+    const auto [part, row] = rows.at(attachment.key);
+    if (row->lease == attachment.lease) {
+      if (!plan.traits.writes) continue;
+      part->writes.push_back({attachment.key, {}, 0, row->expires});
     }
+    evaluation.detached.push_back(attachment);
   }
   return evaluation;
 }

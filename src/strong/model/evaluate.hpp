@@ -21,6 +21,8 @@ struct Environment {
   std::uint64_t value_max = strong_value_size_max;
   std::uint64_t default_ttl_seconds = 0;
   WallTime wall = 0;
+  /// Of leases_named_by() the reads, at a moment when all rows were held.
+  EndedLeases ended{};
 };
 
 struct Attachment {
@@ -39,15 +41,21 @@ struct Evaluation {
   bool has_effect() const;
 };
 
-/// `reads` has an element for each shard of the plan; it may end early, with one that has a
-/// receipt. An existing receipt is replayed. Otherwise the outcome is added as a receipt, if the
-/// plan has one.
+/// Whether the outcome is known without the remaining shards: `reads` has a receipt, or its ranges
+/// have too many keys.
+bool is_conclusive(std::span<const ShardRead> reads);
+
+/// The leases that the rows name, ascending. None if is_conclusive().
+std::vector<Revision> leases_named_by(std::span<const ShardRead> reads);
+
+/// `reads` has an element for each shard of the plan, or is_conclusive(). An existing receipt is
+/// replayed. Otherwise the outcome is added as a receipt, if the plan has one.
 Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRead> reads,
                     const Environment& environment);
 
-/// Tidies the list of `lease`, given the rows of listed keys. Keys that do not name the lease are
-/// detached. If the plan writes, the others are deleted and detached too.
-Evaluation evaluate_lease_keys(Revision lease, const TxnPlan& plan,
+/// Tidies the lists of leases, given the rows of the `listed` keys. A key that does not name its
+/// lease is detached. If the plan writes, the others are deleted and detached too.
+Evaluation evaluate_lease_keys(const std::vector<Attachment>& listed, const TxnPlan& plan,
                                std::span<const ShardRead> reads);
 
 ShardResponse response_of(std::variant<Failure, TxnResult> outcome);

@@ -38,7 +38,10 @@ Events filter_events(const Events& events, std::string_view prefix) {
 
 std::size_t memory_of(const EventGroup& group) {
   std::size_t bytes = sizeof group;
-  for (const KeyEvent& event : group.events) bytes += sizeof event + event.key.size();
+  for (const KeyEvent& event : group.events) {
+    bytes += sizeof event + event.key.size();
+    if (event.value) bytes += event.value->content_type.size() + event.value->bytes.size();
+  }
   return bytes;
 }
 

@@ -1,5 +1,5 @@
 // The members of every encoded type, in the order of their bytes. Rows and receipts are on disk, so
-// a change here needs a new format version.
+// a new member goes into `added`, and may differ from its default from feature level 3 on only.
 #pragma once
 
 #include "strong/model/cursors.hpp"
@@ -8,9 +8,10 @@
 namespace ouro::strong {
 
 constexpr bool is_known(FailureCode code) {
-  return code >= FailureCode::invalid_argument && code <= FailureCode::storage;
+  return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
+         code == FailureCode::expiry_unconfirmed;
 }
-constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::number; }
+constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::count; }
 constexpr bool is_known(Compare::Op op) { return op <= Compare::Op::greater_equal; }
 constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::remove; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
@@ -21,11 +22,14 @@ void fields(auto& io, Failure& v) { io(v.code, v.detail, v.indeterminate, v.etag
 void fields(auto& io, Caller& v) { io(v.user, v.administrator); }
 void fields(auto& io, Fence& v) { io(v.lock, v.token); }
 void fields(auto& io, EtagList& v) { io(v.any, v.etags); }
+void fields(auto& io, TxnRange& v) { io(v.prefix, v.start, v.end); }
 void fields(auto& io, Compare& v) {
   io(v.key, v.target, v.op, v.etag, v.value, v.exists, v.number);
+  io.added(v.range);
 }
 void fields(auto& io, Operation& v) {
   io(v.kind, v.key, v.value, v.content_type, v.meta, v.ttl_seconds, v.lease, v.by);
+  io.added(v.range, v.keys_only, v.keep_ttl);
 }
 void fields(auto& io, Txn& v) {
   io(v.fence, v.if_match, v.if_none_match, v.compare, v.then, v.otherwise, v.idempotency_key,
@@ -34,7 +38,11 @@ void fields(auto& io, Txn& v) {
 void fields(auto& io, Value& v) {
   io(v.etag, v.bytes, v.content_type, v.meta, v.modified, v.ttl_ms, v.lease);
 }
-void fields(auto& io, OperationResult& v) { io(v.kind, v.existed, v.value); }
+void fields(auto& io, RangeResult& v) { io(v.count, v.etag, v.items); }
+void fields(auto& io, OperationResult& v) {
+  io(v.kind, v.existed, v.value);
+  io.added(v.range);
+}
 void fields(auto& io, TxnResult& v) { io(v.succeeded, v.compared, v.results); }
 void fields(auto& io, Lease& v) { io(v.id, v.ttl_seconds, v.remaining_ms, v.user, v.locks); }
 void fields(auto& io, LockGrant& v) { io(v.lease, v.token, v.position); }
@@ -50,20 +58,32 @@ void fields(auto& io, Cursor& v) {
 void fields(auto& io, UniqueId& v) { io(v.shard, v.era, v.term, v.serial); }
 void fields(auto& io, StateRow& v) {
   io(v.version, v.revision, v.time, v.position, v.recovered_era, v.purging);
+  TimeAnchor& anchor = v.anchor;
+  io.added(anchor.downtime, anchor.wall_origin, anchor.boot, anchor.boot_origin, anchor.unsettled,
+           v.watched, v.value_bytes);
 }
 void fields(auto& io, KeyRow& v) {
   io(v.etag, v.modified, v.expires, v.lease, v.content_type, v.meta, v.value);
 }
 void fields(auto& io, ReceiptRow& v) { io(v.fingerprint, v.outcome); }
 void fields(auto& io, NamedKey& v) { io(v.key, v.exclusive, v.with_value); }
-void fields(auto& io, ReadSet& v) { io(v.keys, v.receipt); }
+void fields(auto& io, NamedRange& v) { io(v.range, v.exclusive, v.with_values); }
+void fields(auto& io, ReadSet& v) {
+  io(v.keys, v.receipt);
+  io.added(v.ranges);
+}
 void fields(auto& io, HoldRow& v) { io(v.attempt, v.revision, v.reads); }
 void fields(auto& io, KeyWrite& v) { io(v.key, v.row, v.ttl_ms, v.previous_expires); }
 void fields(auto& io, Part& v) { io(v.shard, v.revision, v.writes, v.receipt_id, v.receipt); }
 void fields(auto& io, DecisionRow& v) { io(v.attempt, v.parts); }
 void fields(auto& io, LeaseRow& v) { io(v.ttl_seconds, v.expires, v.user, v.ended); }
 void fields(auto& io, PlaceRow& v) { io(v.lock, v.lease); }
-void fields(auto& io, KeyEvent& v) { io(v.key, v.etag); }
+void fields(auto& io, EventValue& v) { io(v.content_type, v.bytes); }
+void fields(auto& io, ValueRow& v) { io(v.time, v.values); }
+void fields(auto& io, KeyEvent& v) {
+  io(v.key, v.etag);
+  io.added(v.value);
+}
 void fields(auto& io, EventRow& v) { io(v.time, v.events); }
 
 // Messages.
@@ -74,19 +94,38 @@ void fields(auto& io, TxnCall& v) { io(v.txn, v.wall); }
 void fields(auto& io, PrepareCall& v) { io(v.attempt, v.reads, v.grows); }
 void fields(auto& io, ResolveCall& v) { io(v.attempt, v.part); }
 void fields(auto& io, InquireCall& v) { io(v.attempt, v.shard, v.revision); }
-void fields(auto& io, HoldCall& v) { io(v.reads, v.range, v.lifetime_ms); }
-void fields(auto& io, ReleaseCall& v) { io(v.hold); }
-void fields(auto& io, CutCall& v) { io(v.range, v.shards); }
+void fields(auto& io, HoldCall& v) {
+  io(v.reads, v.range, v.lifetime_ms);
+  io.added(v.watched);
+}
+void fields(auto& io, ReleaseCall& v) {
+  io(v.hold);
+  io.added(v.ended);
+}
+void fields(auto& io, CutCall& v) {
+  io(v.range, v.shards);
+  io.added(v.watched);
+}
 void fields(auto& io, PageCall& v) { io(v.range, v.items_max, v.bytes_max, v.values, v.pin); }
-void fields(auto& io, PollCall& v) { io(v.after, v.prefix, v.wait_ms); }
+void fields(auto& io, PollCall& v) {
+  io(v.after, v.prefix, v.wait_ms);
+  io.added(v.values);
+}
 void fields(auto& io, GrantCall& v) { io(v.ttl_seconds, v.caller); }
 void fields(auto& io, LeaseCall& v) { io(v.action, v.lease, v.caller); }
 void fields(auto& io, AcquireCall& v) { io(v.lock, v.lease, v.queue, v.caller); }
 void fields(auto& io, AwaitCall& v) { io(v.lease, v.token, v.wait_ms); }
 void fields(auto& io, UnlockCall& v) { io(v.fence, v.caller); }
 void fields(auto& io, LocksCall& v) { io(v.start, v.limit); }
+void fields(auto& io, EndedCall& v) { io(v.leases, v.range); }
+void fields(auto& io, UnpinCall& v) { io(v.pin); }
+void fields(auto& io, EndedLeases& v) { io(v.ids, v.before); }
+void fields(auto& io, RangedKey& v) { io(v.key, v.state); }
 void fields(auto& io, KeyState& v) { io(v.row, v.size); }
-void fields(auto& io, ShardRead& v) { io(v.revision, v.time, v.keys, v.receipt); }
+void fields(auto& io, ShardRead& v) {
+  io(v.revision, v.time, v.keys, v.receipt);
+  io.added(v.ranged);
+}
 void fields(auto& io, Verdict& v) { io(v.aborted); }
 void fields(auto& io, Held& v) { io(v.hold, v.position, v.read); }
 void fields(auto& io, Cut& v) { io(v.pins, v.positions); }

@@ -1,8 +1,26 @@
 #include "strong/model/holds.hpp"
 
+#include "base/check.hpp"
+
+#include <algorithm>
 #include <utility>
 
 namespace ouro::strong {
+namespace {
+
+bool conflicts(const Claims::Range& held, const Claims& claims) {
+  const auto has_row = [&held](const Claims::Row& row) {
+    return (held.exclusive || row.exclusive) && row.key >= held.rows.start &&
+           row.key < held.rows.end;
+  };
+  const auto overlaps = [&held](const Claims::Range& range) {
+    return (held.exclusive || range.exclusive) &&
+           std::max(held.rows.start, range.rows.start) < std::min(held.rows.end, range.rows.end);
+  };
+  return std::ranges::any_of(claims.rows, has_row) || std::ranges::any_of(claims.ranges, overlaps);
+}
+
+}  // namespace
 
 Claims claims_of(const ReadSet& reads) {
   Claims claims;
@@ -11,6 +29,8 @@ Claims claims_of(const ReadSet& reads) {
     claims.rows.push_back({row_key(RowKind::key, named.key), named.exclusive});
   if (!reads.receipt.empty())
     claims.rows.push_back({row_key(RowKind::receipt, reads.receipt), true});
+  for (const NamedRange& named : reads.ranges)
+    claims.ranges.push_back({rows_of(named.range), named.exclusive});
   return claims;
 }
 
@@ -26,12 +46,13 @@ HoldTable::Id HoldTable::add(Claims claims) {
     queue.all.insert(id);
     if (row.exclusive) queue.exclusive.insert(id);
   }
-  if (claims.range) ranges_.insert(id);
+  if (!claims.ranges.empty()) ranges_.insert(id);
   requests_.emplace(id, Claimant{std::move(claims), free});
   return id;
 }
 
 std::vector<HoldTable::Id> HoldTable::remove(Id id) {
+  check(requests_.contains(id));  // a hold is released once
   const Claims claims = std::move(requests_.at(id).claims);
   requests_.erase(id);
   ranges_.erase(id);
@@ -53,10 +74,12 @@ std::vector<HoldTable::Id> HoldTable::remove(Id id) {
          next != queue.all.end() && !queue.exclusive.contains(*next); ++next)
       candidates.insert(*next);
   }
-  if (claims.range) {
-    for (auto row = rows_.lower_bound(claims.range->start);
-         row != rows_.end() && row->first < claims.range->end; ++row)
-      candidates.insert(*row->second.all.begin());
+  for (const Claims::Range& range : claims.ranges) {
+    for (auto row = rows_.lower_bound(range.rows.start);
+         row != rows_.end() && row->first < range.rows.end; ++row) {
+      const std::set<Id>& queued = row->second.all;
+      candidates.insert(queued.begin(), range.exclusive ? queued.end() : ++queued.begin());
+    }
   }
 
   std::vector<Id> grants;
@@ -78,16 +101,14 @@ bool HoldTable::blocked(const Claims& claims, Id id) const {
     if (found != rows_.end() &&
         has_earlier(row.exclusive ? found->second.all : found->second.exclusive))
       return true;
-    if (!row.exclusive) continue;
-    for (auto other = ranges_.begin(); other != ranges_.end() && *other < id; ++other) {
-      const engine::Range& range = *requests_.at(*other).claims.range;
-      if (row.key >= range.start && row.key < range.end) return true;
-    }
   }
-  if (!claims.range) return false;
-  for (auto row = rows_.lower_bound(claims.range->start);
-       row != rows_.end() && row->first < claims.range->end; ++row)
-    if (has_earlier(row->second.exclusive)) return true;
+  for (auto other = ranges_.begin(); other != ranges_.end() && *other < id; ++other)
+    for (const Claims::Range& held : requests_.at(*other).claims.ranges)
+      if (conflicts(held, claims)) return true;
+  for (const Claims::Range& range : claims.ranges)
+    for (auto row = rows_.lower_bound(range.rows.start);
+         row != rows_.end() && row->first < range.rows.end; ++row)
+      if (has_earlier(range.exclusive ? row->second.all : row->second.exclusive)) return true;
   return false;
 }
 

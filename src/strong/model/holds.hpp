@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,8 +18,12 @@ struct Claims {
     std::string key{};
     bool exclusive = false;
   };
-  std::vector<Row> rows{};               ///< Distinct. They need not exist.
-  std::optional<engine::Range> range{};  ///< Shared. It has an end.
+  struct Range {
+    engine::Range rows{};  ///< It has an end.
+    bool exclusive = false;
+  };
+  std::vector<Row> rows{};  ///< Distinct. They need not exist.
+  std::vector<Range> ranges{};
 };
 
 Claims claims_of(const ReadSet& reads);
@@ -55,7 +58,7 @@ class HoldTable {
 
   std::map<Id, Claimant> requests_;
   std::map<std::string, RowQueue, std::less<>> rows_;
-  std::set<Id> ranges_;  // the requests that have one
+  std::set<Id> ranges_;  // the requests that have any
   Id next_ = 1;
 };
 

@@ -1,5 +1,6 @@
 #include "strong/model/leases.hpp"
 
+#include "base/check.hpp"
 #include "strong/model/encoding.hpp"
 
 namespace ouro::strong {
@@ -12,7 +13,10 @@ constexpr std::size_t listed_key_overhead = 80;
 
 void LeaseTable::restore(Revision id, LeaseRow row) {
   memory_ += lease_record_overhead + row.user.size();
-  if (!row.ended) deadlines_.emplace(row.expires, id);
+  if (row.ended)
+    ended_.insert(id);
+  else
+    deadlines_.emplace(row.expires, id);
   records_[id].row = std::move(row);
 }
 
@@ -44,12 +48,33 @@ std::optional<Revision> LeaseTable::due(ShardTime now) const {
   return deadlines_.begin()->second;
 }
 
+ShardTime LeaseTable::next_deadline() const {
+  return deadlines_.empty() ? no_expiry : deadlines_.begin()->first;
+}
+
+std::vector<Revision> LeaseTable::ended_among(std::vector<Revision> ids) const {
+  std::erase_if(ids, [this](Revision id) { return live(id) != nullptr; });
+  return ids;
+}
+
+std::vector<Revision> LeaseTable::ended_in(const KeyRange& range) const {
+  std::vector<Revision> ids;
+  for (const Revision id : ended_) {
+    const auto& keys = records_.at(id).keys;
+    const auto first = keys.lower_bound(range.start);
+    if (first != keys.end() && range.contains(*first)) ids.push_back(id);
+  }
+  return ids;
+}
+
 void LeaseTable::grant(Revision id, LeaseRow row, RowChanges& changes) {
+  check(records_.empty() || records_.rbegin()->first < id);
   changes.push_back(put_row(row_key(RowKind::lease, id), row));
   restore(id, std::move(row));
 }
 
 void LeaseTable::renew(Revision id, ShardTime now, RowChanges& changes) {
+  check(live(id) != nullptr);
   LeaseRow& row = records_.at(id).row;
   deadlines_.erase({row.expires, id});
   row.expires = lease_deadline(now, row.ttl_seconds);
@@ -58,12 +83,15 @@ void LeaseTable::renew(Revision id, ShardTime now, RowChanges& changes) {
 }
 
 void LeaseTable::attach(Revision id, const std::string& key, RowChanges& changes) {
+  check(live(id) != nullptr);
   if (restore_key(id, key))
     changes.push_back({row_key(RowKind::attachment, id, key), SharedBytes()});
 }
 
 void LeaseTable::end(Revision id, RowChanges& changes) {
+  check(live(id) != nullptr);  // a lease ends once
   Record& record = records_.at(id);
+  ended_.insert(id);
   deadlines_.erase({record.row.expires, id});
   record.row.ended = true;
   if (record.keys.empty())
@@ -83,6 +111,7 @@ void LeaseTable::detach(Revision id, const std::string& key, RowChanges& changes
 void LeaseTable::erase(Revision id, RowChanges& changes) {
   memory_ -= lease_record_overhead + records_.at(id).row.user.size();
   records_.erase(id);
+  ended_.erase(id);
   changes.push_back(delete_row(row_key(RowKind::lease, id)));
 }
 

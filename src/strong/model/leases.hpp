@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::strong {
 
@@ -38,6 +39,13 @@ class LeaseTable {
   std::optional<Failure> check_use(Revision id, const Caller& caller) const;
   /// A live lease whose deadline has passed.
   std::optional<Revision> due(ShardTime now) const;
+  /// The first deadline of a live lease, or no_expiry.
+  ShardTime next_deadline() const;
+  /// Those of `ids` that are not live.
+  std::vector<Revision> ended_among(std::vector<Revision> ids) const;
+  /// The ended leases that list a key in `range`, ascending. A key stays listed until the
+  /// transaction that deletes it is decided, so no other lease has ended and left a key there.
+  std::vector<Revision> ended_in(const KeyRange& range) const;
   /// An estimate in bytes.
   std::size_t memory() const { return memory_; }
 
@@ -55,10 +63,11 @@ class LeaseTable {
 
   std::map<Revision, Record> records_;
   std::set<std::pair<ShardTime, Revision>> deadlines_;  // of live leases
+  std::set<Revision> ended_;                            // the other records
   std::size_t memory_ = 0;
 };
 
-/// The deadline of a lease granted or renewed at `now`. Shard time is rounded down to
+/// The deadline of a lease granted or renewed at `now`. Serving time is rounded down to
 /// milliseconds, so one more keeps the lease from ending early.
 constexpr ShardTime lease_deadline(ShardTime now, std::uint64_t ttl_seconds) {
   return now + ttl_seconds * 1000 + 1;

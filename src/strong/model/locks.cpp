@@ -1,5 +1,6 @@
 #include "strong/model/locks.hpp"
 
+#include "base/check.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
@@ -73,6 +74,7 @@ std::optional<Failure> LockTable::check_room(Revision lease, std::string_view lo
 }
 
 void LockTable::enqueue(Revision token, PlaceRow place, RowChanges& changes) {
+  check(places_.empty() || places_.rbegin()->first < token);  // fencing tokens rise
   changes.push_back(put_row(row_key(RowKind::place, token), place));
   restore(token, std::move(place));
 }

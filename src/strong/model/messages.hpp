@@ -50,17 +50,20 @@ struct HoldCall {
   ReadSet reads{};
   std::optional<KeyRange> range{};
   std::uint32_t lifetime_ms = 0;
+  bool watched = false;  ///< A watch may follow the cut, so the shard must log its events.
 };
 
 /// Ends such a hold. Response: Verdict, which is `aborted` unless the hold has lasted.
 struct ReleaseCall {
   UniqueId hold{};
+  std::optional<EndedLeases> ended{};  ///< At the moment of the cut; the pin keeps them.
 };
 
 /// Pins one state of `range` in all `shards`, which are ascending. Response: Cut.
 struct CutCall {
   KeyRange range{};
   std::vector<std::uint32_t> shards{};
+  bool watched = false;  ///< See HoldCall.
 };
 
 /// Response: Page.
@@ -77,6 +80,7 @@ struct PollCall {
   std::optional<FeedPosition> after{};
   std::string prefix{};
   std::uint32_t wait_ms = 0;
+  bool values = false;
 };
 
 /// Response: Lease.
@@ -120,9 +124,22 @@ struct LocksCall {
   std::uint32_t limit = 0;
 };
 
-using ShardRequest = std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall,
-                                  ReleaseCall, CutCall, PageCall, PollCall, GrantCall, LeaseCall,
-                                  AcquireCall, AwaitCall, UnlockCall, LocksCall>;
+/// Asks shard 0 which of `leases` have ended. Response: EndedLeases.
+struct EndedCall {
+  std::vector<Revision> leases{};  ///< Ascending.
+  /// In place of `leases`: all that keys in this range may name. The caller holds the range.
+  std::optional<KeyRange> range{};
+};
+
+/// The list that used a pin has reached its end. Response: Acknowledged.
+struct UnpinCall {
+  UniqueId pin{};
+};
+
+using ShardRequest =
+    std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
+                 PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
+                 LocksCall, EndedCall, UnpinCall>;
 
 struct Acknowledged {};
 
@@ -132,12 +149,19 @@ struct KeyState {
   std::uint64_t size = 0;  ///< Of the stored value and metadata.
 };
 
+struct RangedKey {
+  std::string key{};
+  KeyState state{};
+};
+
 /// The rows of a ReadSet.
 struct ShardRead {
   Revision revision = 0;  ///< The ETag of what the transaction writes in this shard.
-  ShardTime time = 0;
+  ShardTime time = 0;     ///< Key time.
   std::vector<KeyState> keys{};
   std::optional<SharedBytes> receipt{};
+  /// The keys in its ranges, ascending. It ends with the key that exceeds a transaction's limit.
+  std::vector<RangedKey> ranged{};
 };
 
 struct Verdict {
@@ -172,7 +196,7 @@ struct Events {
 };
 
 using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
-                                   Page, Events, Lease, LockGrant, HeldLocks>;
+                                   Page, Events, Lease, LockGrant, HeldLocks, EndedLeases>;
 
 /// The `T` in `response`, or its failure.
 template <class T>

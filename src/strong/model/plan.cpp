@@ -33,6 +33,32 @@ std::optional<Failure> check_key_and_value(std::string_view key, std::string_vie
   return std::nullopt;
 }
 
+/// Of a compare or an operation that has a range.
+std::optional<Failure> check_range(const TxnRange& range, std::string_view key) {
+  if (!key.empty())
+    return Failure{FailureCode::invalid_argument, "a key and a range exclude each other"};
+  const std::size_t longest = std::max({range.prefix.size(), range.start.size(), range.end.size()});
+  if (longest > strong_key_size_max)
+    return exceeds(FailureCode::invalid_argument, "the size of a range's bound in bytes", longest,
+                   strong_key_size_max);
+  return std::nullopt;
+}
+
+std::optional<Failure> check_compare(const Compare& compare) {
+  using On = Compare::Target;
+  if (compare.target != On::number && compare.target != On::count &&
+      compare.op > Compare::Op::not_equal)
+    return Failure{FailureCode::invalid_argument,
+                   "only numbers and counts can be compared by order"};
+  if (!compare.range && compare.target == On::count)
+    return Failure{FailureCode::invalid_argument, "only a range has a count"};
+  if (!compare.range) return check_key_and_value(compare.key, compare.value);
+  if (compare.target == On::value || compare.target == On::number)
+    return Failure{FailureCode::invalid_argument,
+                   "a range can be compared by its count, its ETag or whether a key exists"};
+  return check_range(*compare.range, compare.key);
+}
+
 std::optional<Failure> check_operation(const Operation& operation) {
   if (operation.content_type.size() > txn_content_type_size_max)
     return exceeds(FailureCode::invalid_argument, "the size of a content type in bytes",
@@ -43,9 +69,53 @@ std::optional<Failure> check_operation(const Operation& operation) {
   if (operation.ttl_seconds.value_or(0) > key_ttl_seconds_max)
     return exceeds(FailureCode::bad_ttl, "the TTL in seconds", *operation.ttl_seconds,
                    key_ttl_seconds_max);
-  if (operation.kind != Operation::Kind::put && (operation.lease || operation.ttl_seconds))
-    return Failure{FailureCode::invalid_argument, "only a put takes a lease or a TTL"};
-  return check_key_and_value(operation.key, operation.value);
+  using Kind = Operation::Kind;
+  const bool stores = operation.kind != Kind::get && operation.kind != Kind::remove;
+  if (operation.kind != Kind::put && (operation.lease || operation.keep_ttl))
+    return Failure{FailureCode::invalid_argument, "only a put takes a lease or can keep a TTL"};
+  if (!stores && operation.ttl_seconds)
+    return Failure{FailureCode::invalid_argument, "a get or a delete takes no TTL"};
+  if (!operation.range) return check_key_and_value(operation.key, operation.value);
+  if (stores) return Failure{FailureCode::invalid_argument, "only a get or a delete takes a range"};
+  return check_range(*operation.range, operation.key);
+}
+
+/// A range of a transaction, and how it is used.
+struct RangeUse {
+  const TxnRange* range = nullptr;
+  bool exclusive = false;
+  bool with_values = false;
+};
+
+std::vector<RangeUse> ranges_of(const Txn& txn) {
+  std::vector<RangeUse> uses;
+  for (const Compare& compare : txn.compare)
+    if (compare.range) uses.push_back({&*compare.range});
+  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
+    for (const Operation& operation : *branch) {
+      const bool gets = operation.kind == Operation::Kind::get;
+      if (operation.range) uses.push_back({&*operation.range, !gets, gets && !operation.keys_only});
+    }
+  }
+  return uses;
+}
+
+ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard) {
+  auto at = plan.shards.begin();
+  while (at != plan.shards.end() && at->shard < shard) ++at;
+  if (at == plan.shards.end() || at->shard != shard)
+    at = plan.shards.insert(at, ShardPlan{.shard = shard});
+  return at->reads;
+}
+
+void plan_range(const RangeUse& use, const KeyLayout& layout, TxnPlan& plan) {
+  const NamedRange named{keys_of(*use.range), use.exclusive, use.with_values};
+  for (const std::uint32_t shard : layout.shards_of(use.range->prefix)) {
+    ReadSet& reads = reads_in(plan, shard);
+    reads.ranges.push_back(named);
+    for (NamedKey& key : reads.keys)
+      key.with_value = key.with_value || (named.with_values && named.range.contains(key.key));
+  }
 }
 
 std::optional<Failure> check_txn_shape(const Txn& txn) {
@@ -57,23 +127,30 @@ std::optional<Failure> check_txn_shape(const Txn& txn) {
                    txn_items_max);
   for (const std::optional<EtagList>* list : {&txn.if_match, &txn.if_none_match}) {
     if (!*list) continue;
-    if (txn.then.size() != 1)
-      return Failure{FailureCode::invalid_argument, "a precondition needs exactly one operation"};
+    if (txn.then.size() != 1 || txn.then.front().range)
+      return Failure{FailureCode::invalid_argument,
+                     "a precondition needs exactly one operation on a key"};
     if ((*list)->etags.size() > txn_items_max)
       return exceeds(FailureCode::invalid_argument, "the number of ETags in a precondition",
                      (*list)->etags.size(), txn_items_max);
   }
+  if (const std::size_t ranges = ranges_of(txn).size(); ranges > txn_ranges_max)
+    return exceeds(FailureCode::txn_too_large, "the number of ranges in the transaction", ranges,
+                   txn_ranges_max);
   if (txn.idempotency_key.size() > txn_idempotency_key_size_max)
     return exceeds(FailureCode::invalid_argument, "the size of the idempotency key in bytes",
                    txn.idempotency_key.size(), txn_idempotency_key_size_max);
   return txn.fence ? check_lock_name(txn.fence->lock) : std::nullopt;
 }
 
-/// Scopes an idempotency key to the keys that the transaction names.
+/// Scopes an idempotency key to the keys and ranges that the transaction names.
 std::string receipt_id_of(const TxnPlan& plan, std::string_view idempotency_key) {
   std::uint64_t hash = 0;
-  for (const ShardPlan& shard : plan.shards)
+  for (const ShardPlan& shard : plan.shards) {
     for (const NamedKey& named : shard.reads.keys) hash = hash64(named.key, hash);
+    for (const NamedRange& named : shard.reads.ranges)
+      hash = hash64(named.range.end, hash64(named.range.start, hash));
+  }
   std::string id;
   put_big64(id, hash);
   return id.append(idempotency_key);
@@ -101,21 +178,35 @@ std::vector<std::uint32_t> KeyLayout::shards_of(std::string_view prefix) const {
 std::optional<Failure> check_lock_name(std::string_view name) {
   const auto allowed = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
+           c == '_' || c == '-' || c == '/' || c == ':';
   };
   if (!name.empty() && name.size() <= lock_name_size_max && std::ranges::all_of(name, allowed))
     return std::nullopt;
   return Failure{FailureCode::invalid_argument,
-                 "a lock name must have 1 to 255 letters, digits, '.', '_' or '-'"};
+                 "a lock name must have 1 to 255 letters, digits, '.', '_', '-', '/' or ':'"};
+}
+
+std::string_view extension_of_lock(std::string_view name) {
+  return name.find_first_of("/:") == std::string_view::npos ? "" : "a lock name with '/' or ':'";
+}
+
+std::string_view extension_of(const Txn& txn) {
+  if (!ranges_of(txn).empty()) return "a range in a transaction";
+  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
+    for (const Operation& operation : *branch) {
+      if (operation.keep_ttl) return "keeping a key's TTL";
+      if (operation.ttl_seconds && operation.kind != Operation::Kind::put)
+        return "a TTL on an add or an append";
+    }
+  }
+  return txn.fence ? extension_of_lock(txn.fence->lock) : "";
 }
 
 std::optional<Failure> check_txn(const Txn& txn) {
   if (auto failure = check_txn_shape(txn)) return failure;
   std::size_t size = 0;
   for (const Compare& compare : txn.compare) {
-    if (auto failure = check_key_and_value(compare.key, compare.value)) return failure;
-    if (compare.target != Compare::Target::number && compare.op > Compare::Op::not_equal)
-      return Failure{FailureCode::invalid_argument, "only numbers can be compared by order"};
+    if (auto failure = check_compare(compare)) return failure;
     size += compare.key.size() + compare.value.size();
   }
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
@@ -146,10 +237,12 @@ TxnTraits traits_of(const Txn& txn) {
 std::uint32_t home_of(const Txn& txn, const KeyLayout& layout) {
   if (layout.shards == 1 || traits_of(txn).uses_leases) return 0;
   std::uint32_t home = layout.shards - 1;
-  for (const Compare& compare : txn.compare) home = std::min(home, layout.shard_of(compare.key));
+  const auto lowest = [&layout](const auto& item) {
+    return item.range ? layout.shards_of(item.range->prefix).front() : layout.shard_of(item.key);
+  };
+  for (const Compare& compare : txn.compare) home = std::min(home, lowest(compare));
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise})
-    for (const Operation& operation : *branch)
-      home = std::min(home, layout.shard_of(operation.key));
+    for (const Operation& operation : *branch) home = std::min(home, lowest(operation));
   return home;
 }
 
@@ -159,19 +252,22 @@ TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout) {
   for (const Compare& compare : txn.compare) {
     const bool with_value =
         compare.target == Compare::Target::value || compare.target == Compare::Target::number;
-    keys.push_back({compare.key, false, with_value});
+    if (!compare.range) keys.push_back({compare.key, false, with_value});
   }
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
     for (const Operation& operation : *branch) {
+      if (operation.range) continue;
       const bool replaces =
           operation.kind == Operation::Kind::put || operation.kind == Operation::Kind::remove;
       keys.push_back({operation.key, operation.kind != Operation::Kind::get, !replaces});
     }
   }
   TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
+  for (const RangeUse& use : ranges_of(txn)) plan_range(use, layout, plan);
   if (plan.traits.writes && !txn.idempotency_key.empty()) {
     // Not at home: a request with the same keys but without a fence must find the same receipt.
-    ShardPlan& lowest = plan.shards[plan.shards[0].reads.keys.empty() ? 1 : 0];
+    const ReadSet& home = plan.shards[0].reads;
+    ShardPlan& lowest = plan.shards[home.keys.empty() && home.ranges.empty() ? 1 : 0];
     lowest.reads.receipt = receipt_id_of(plan, txn.idempotency_key);
   }
   return plan;
@@ -183,12 +279,7 @@ TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout&
   std::sort(keys.begin(), keys.end(),
             [](const NamedKey& a, const NamedKey& b) { return a.key < b.key; });
   for (NamedKey& named : keys) {
-    const std::uint32_t shard = layout.shard_of(named.key);
-    auto at = plan.shards.begin();
-    while (at != plan.shards.end() && at->shard < shard) ++at;
-    if (at == plan.shards.end() || at->shard != shard)
-      at = plan.shards.insert(at, ShardPlan{.shard = shard});
-    std::vector<NamedKey>& there = at->reads.keys;
+    std::vector<NamedKey>& there = reads_in(plan, layout.shard_of(named.key)).keys;
     if (there.empty() || there.back().key != named.key) {
       there.push_back(std::move(named));
     } else {

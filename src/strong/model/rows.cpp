@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::strong {
@@ -28,6 +29,25 @@ engine::Range rows_of(RowKind kind) {
 engine::Range rows_of(const KeyRange& range) {
   return {row_key(RowKind::key, range.start),
           range.end.empty() ? rows_of(RowKind::key).end : row_key(RowKind::key, range.end)};
+}
+
+KeyRange keys_of(const TxnRange& range) {
+  KeyRange keys{std::max(range.prefix, range.start), range.prefix};
+  while (!keys.end.empty() && keys.end.back() == '\xff') keys.end.pop_back();
+  if (!keys.end.empty())
+    keys.end.back() = static_cast<char>(static_cast<unsigned char>(keys.end.back()) + 1);
+  if (!range.end.empty() && (keys.end.empty() || range.end < keys.end)) keys.end = range.end;
+  return keys;
+}
+
+bool ReadSet::wants_value_in_range(std::string_view key) const {
+  return std::ranges::any_of(ranges, [key](const NamedRange& named) {
+    return named.with_values && named.range.contains(key);
+  });
+}
+
+bool EndedLeases::contains(Revision lease) const {
+  return lease != 0 && (lease < before || std::ranges::binary_search(ids, lease));
 }
 
 std::optional<NumberedKey> split_row_key(std::string_view key) {

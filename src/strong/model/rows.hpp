@@ -20,12 +20,15 @@ constexpr std::uint64_t row_format_version = 1;
 constexpr unsigned revision_counter_bits = 44;
 constexpr Revision first_revision(Era era) { return Revision{era} << revision_counter_bits; }
 
-/// Milliseconds for which a shard has had a leader. The times of different shards are unrelated.
+/// Milliseconds of a shard's serving time or key time (shard_clock.hpp). The times of different
+/// shards are unrelated.
 using ShardTime = std::uint64_t;
 constexpr ShardTime no_expiry = std::numeric_limits<ShardTime>::max();
 
 constexpr ShardTime receipt_retention_ms = 3'600'000;
 constexpr ShardTime event_retention_ms = 600'000;
+/// Beyond it, the oldest values of a shard's events are deleted before their time.
+constexpr std::uint64_t event_value_bytes_max = std::uint64_t{256} << 20;
 
 using RowChanges = std::vector<RowChange>;
 
@@ -40,7 +43,9 @@ enum class RowKind : char {
   state = 'm',       ///< StateRow.
   place = 'q',       ///< Token: PlaceRow.
   receipt = 'r',     ///< Receipt id: ReceiptRow.
-  expiry = 'x',      ///< Shard time, the key of the key row or receipt that expires then. Empty.
+  values = 'v',      ///< Position: ValueRow.
+  expiry = 'x',      ///< Key time, the key of the key row or receipt that expires then. Empty.
+  retention = 'y',   ///< Serving time, the key of the receipt that expires then. Empty.
 };
 
 std::string row_key(RowKind kind, std::string_view rest = {});
@@ -60,8 +65,11 @@ std::optional<NumberedKey> split_row_key(std::string_view key);
 struct KeyRange {
   std::string start{};
   std::string end{};
+
+  bool contains(std::string_view key) const { return key >= start && (end.empty() || key < end); }
 };
 engine::Range rows_of(const KeyRange& range);
+KeyRange keys_of(const TxnRange& range);
 
 /// Names an attempt or a reader's hold, uniquely among all leaders of all shards of a bucket.
 struct UniqueId {
@@ -73,20 +81,32 @@ struct UniqueId {
   auto operator<=>(const UniqueId&) const = default;
 };
 
+/// Relates a shard's key time to the clocks outside it. All 0 below feature level 3.
+struct TimeAnchor {
+  ShardTime downtime = 0;        ///< Key time minus serving time.
+  std::int64_t wall_origin = 0;  ///< The wall time, in milliseconds, at which key time was 0.
+  std::uint64_t boot = 0;        ///< TermFacts::boot of the writer,
+  std::int64_t boot_origin = 0;  ///< and its monotonic time at which key time was 0.
+  bool unsettled = false;        ///< Key time may lack downtime that is not measured yet.
+};
+
 /// Part of every write.
 struct StateRow {
   std::uint64_t version = row_format_version;
-  Revision revision = 0;  ///< The last one issued.
-  ShardTime time = 0;
+  Revision revision = 0;       ///< The last one issued.
+  ShardTime time = 0;          ///< Serving time.
   std::uint64_t position = 0;  ///< Of the last EventRow.
   Era recovered_era = 0;       ///< The last recovery that the shard has seen.
   bool purging = false;        ///< Keys of leases from before that recovery may remain.
+  TimeAnchor anchor{};
+  bool watched = false;           ///< Events are logged, whatever a leader's view says.
+  std::uint64_t value_bytes = 0;  ///< Of all ValueRows.
 };
 
 struct KeyRow {
   Revision etag = 0;  ///< 0: the key is absent. Such a row is never stored.
   WallTime modified = 0;
-  ShardTime expires = 0;  ///< 0: never.
+  ShardTime expires = 0;  ///< Key time; 0: never.
   Revision lease = 0;
   std::string content_type{};
   std::string meta{};
@@ -105,10 +125,20 @@ struct NamedKey {
   bool with_value = false;  ///< Evaluation may need its value.
 };
 
+/// A range that a transaction names.
+struct NamedRange {
+  KeyRange range{};
+  bool exclusive = false;
+  bool with_values = false;
+};
+
 /// What a transaction holds and reads in one shard.
 struct ReadSet {
-  std::vector<NamedKey> keys{};  ///< Distinct.
-  std::string receipt{};         ///< The id of its receipt, if that is in this shard.
+  std::vector<NamedKey> keys{};      ///< Distinct.
+  std::string receipt{};             ///< The id of its receipt, if that is in this shard.
+  std::vector<NamedRange> ranges{};  ///< They may overlap each other and the keys.
+
+  bool wants_value_in_range(std::string_view key) const;
 };
 
 /// The holds of a prepared attempt.
@@ -145,7 +175,7 @@ struct DecisionRow {
 
 struct LeaseRow {
   std::uint64_t ttl_seconds = 0;
-  ShardTime expires = 0;
+  ShardTime expires = 0;  ///< Serving time.
   std::string user{};
   bool ended = false;  ///< It remains only until its keys are deleted.
 };
@@ -158,7 +188,8 @@ struct PlaceRow {
 
 struct KeyEvent {
   std::string key{};
-  Revision etag = 0;  ///< 0: deleted.
+  Revision etag = 0;                  ///< 0: deleted.
+  std::optional<EventValue> value{};  ///< In the response to a poll only.
 };
 
 /// The changes of one Part.
@@ -167,11 +198,26 @@ struct EventRow {
   std::vector<KeyEvent> events{};
 };
 
+/// The values of the EventRow at the same position, one for each event that is not a delete.
+struct ValueRow {
+  ShardTime time = 0;
+  std::vector<EventValue> values{};
+};
+
+/// Leases that had ended at one moment. The keys that name them do not exist from then on.
+struct EndedLeases {
+  std::vector<Revision> ids{};  ///< Ascending.
+  Revision before = 0;          ///< All lower ids were ended by a recovery.
+
+  /// False for 0, which is no lease.
+  bool contains(Revision lease) const;
+};
+
 /// The failure for a row that could not be read or decoded.
 Failure storage_failure(const Error& error);
 Error corrupt_row(std::string_view key);
 
-/// What a client is shown of `row` at the shard's time `now`.
+/// What a client is shown of `row` at the key time `now`.
 Value value_of(KeyRow row, ShardTime now);
 
 }  // namespace ouro::strong

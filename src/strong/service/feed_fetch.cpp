@@ -18,7 +18,7 @@ constexpr std::uint64_t shared_gap_max = 2048;
 constexpr Duration unapplied_pause = std::chrono::milliseconds(10);
 
 Task<Outcome<void>> fetch_page(Subscription& subscription, FeedFetch& fetch, Instant deadline) {
-  const List list{.prefix = fetch.prefix};
+  const List list{.prefix = fetch.prefix, .values = subscription.values()};
   if (fetch.cursor.pins.empty()) {
     const Outcome<void> taken = co_await take_cut(subscription.client(), subscription.route(), list,
                                                   fetch.cursor, deadline);

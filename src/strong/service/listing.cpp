@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t listing_items_max = 10'000;
 /// Divided among the shards. Each may exceed its share by one item.
 constexpr std::size_t listing_bytes_max = std::size_t{4} << 20;
+constexpr Duration unpin_timeout = std::chrono::seconds(1);
 
 std::optional<Failure> check_list(const List& list) {
   if (list.limit < 1 || list.limit > listing_items_max)
@@ -42,6 +43,16 @@ std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, c
                      RetryState::Kind::read, deadline});
   }
   return calls;
+}
+
+/// Lets the shards give a finished cut up first. It stays for now, for a repeat of the last page.
+void release_cut(ShardClient& client, const BucketRoute& route, const List& list,
+                 const Cursor& cursor) {
+  if (!route.extended) return;
+  const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
+  for (std::size_t at = 0; at < cursor.pins.size(); ++at)
+    client.notify({route.address(shards[at]), encode_shard_request(UnpinCall{cursor.pins[at]}),
+                   RetryState::Kind::read, client.clock().now() + unpin_timeout});
 }
 
 }  // namespace
@@ -76,8 +87,10 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
 Task<Outcome<void>> take_cut(ShardClient& client, const BucketRoute& route, const List& list,
                              Cursor& cursor, Instant deadline) {
   const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
-  LeaderCall call{route.address(shards[0]), encode_shard_request(CutCall{range_of(list), shards}),
-                  RetryState::Kind::read, deadline};
+  LeaderCall call{
+      route.address(shards[0]),
+      encode_shard_request(CutCall{range_of(list), shards, route.watched && route.extended}),
+      RetryState::Kind::read, deadline};
   ShardResponse response = co_await client.call(std::move(call));
   Outcome<Cut> cut = expect_response<Cut>(std::move(response));
   if (!cut) co_return cut.error();
@@ -101,6 +114,7 @@ Task<Outcome<Page>> read_page(ShardClient& client, const BucketRoute& route, con
   }
   Page merged = merge_shard_pages(std::move(pages), list.limit);
   if (!merged.items.empty()) cursor.next = merged.items.back().key + '\0';
+  if (!merged.more) release_cut(client, route, list, cursor);
   co_return merged;
 }
 

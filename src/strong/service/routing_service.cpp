@@ -56,6 +56,8 @@ class RoutingService final : public LoopService {
     if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<TxnResult>(route.error());
+    if (auto failure = route->check_level(extension_of(txn)))
+      return failed<TxnResult>(std::move(*failure));
     CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
     if (!traits_of(txn).writes) kind = CallKind::read;
     ShardAddress home = route->address(home_of(txn, route->layout));
@@ -87,7 +89,7 @@ class RoutingService final : public LoopService {
   }
 
   Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) override {
-    if (auto failure = check_lock_name(acquire.name)) co_return *failure;
+    if (auto failure = check_lock(target, acquire.name)) co_return *failure;
     if (acquire.wait < Duration::zero() ||
         acquire.wait > std::chrono::seconds(lock_wait_seconds_max))
       co_return Failure{FailureCode::invalid_argument,
@@ -111,13 +113,13 @@ class RoutingService final : public LoopService {
   }
 
   Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) override {
-    if (auto failure = check_lock_name(fence.lock)) return failed<void>(std::move(*failure));
+    if (auto failure = check_lock(target, fence.lock)) return failed<void>(std::move(*failure));
     return call_first<void>(target, UnlockCall{std::move(fence), std::move(caller)},
                             CallKind::write);
   }
 
   Task<Outcome<HeldLock>> show_lock(Target target, std::string name) override {
-    if (auto failure = check_lock_name(name)) co_return *failure;
+    if (auto failure = check_lock(target, name)) co_return *failure;
     const ShardRequest request = LocksCall{name, 1};
     Outcome<HeldLocks> held = co_await call_first<HeldLocks>(target, request, CallKind::read);
     if (!held) co_return held.error();
@@ -143,17 +145,21 @@ class RoutingService final : public LoopService {
     return list_keys(client_, std::move(*route), std::move(list), target.deadline);
   }
 
-  Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, std::string prefix,
-                                             std::string since) override {
+  Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) override {
     Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<std::unique_ptr<Feed>>(route.error());
-    return open_feed(subscriptions_, std::move(*route), std::move(prefix), std::move(since),
-                     target.deadline);
+    return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
   }
 
   Task<void> close() override { return client_.close(); }
 
  private:
+  std::optional<Failure> check_lock(const Target& target, std::string_view name) const {
+    if (auto failure = check_lock_name(name)) return failure;
+    const Outcome<BucketRoute> route = client_.route(target.bucket);
+    return route ? route->check_level(extension_of_lock(name)) : route.error();
+  }
+
   /// Polls a place in a lock's queue until it holds the lock, or until `until`.
   Task<Outcome<LockGrant>> await_lock(Target target, LockGrant grant, Instant until,
                                       std::stop_token stop) {

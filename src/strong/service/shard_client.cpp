@@ -24,7 +24,19 @@ Task<void> call_into(ShardClient& client, LeaderCall call, std::size_t index,
   responses->send({index, std::move(response)});
 }
 
+Task<void> call_and_forget(ShardClient& client, LeaderCall call) {
+  static_cast<void>(co_await client.call(std::move(call)));
+}
+
 }  // namespace
+
+std::optional<Failure> BucketRoute::check_level(std::string_view extension) const {
+  if (extended || extension.empty()) return std::nullopt;
+  return Failure{FailureCode::invalid_argument,
+                 std::string(extension) +
+                     " needs feature level 3: once all nodes run this release, raise it (ouro "
+                     "cluster feature-level 3)"};
+}
 
 ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop)
     : router_(router),
@@ -44,7 +56,8 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   const auto shards = static_cast<std::uint32_t>(strong->shards.size());
   return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
                      strong->first_era,
-                     properties.watch};
+                     properties.watch,
+                     view->feature_level() >= 3};
 }
 
 Task<ShardResponse> ShardClient::call(LeaderCall call) {
@@ -77,6 +90,10 @@ Task<std::vector<ShardResponse>> ShardClient::call_all(std::vector<LeaderCall> c
     responses[next->first] = std::move(next->second);
   }
   co_return responses;
+}
+
+void ShardClient::notify(LeaderCall call) {
+  if (!closed_) nursery_.spawn(call_and_forget(*this, std::move(call)));
 }
 
 Task<void> ShardClient::close() {

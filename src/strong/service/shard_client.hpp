@@ -10,7 +10,9 @@
 #include "strong/router.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::strong {
@@ -20,8 +22,11 @@ struct BucketRoute {
   KeyLayout layout{};
   Era first_era = 0;
   bool watched = false;
+  bool extended = false;  ///< The cluster is at feature level 3.
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
+  /// Fails if `extension` is not empty and the cluster is below feature level 3.
+  std::optional<Failure> check_level(std::string_view extension) const;
 };
 
 struct LeaderCall {
@@ -48,6 +53,9 @@ class ShardClient {
   Task<ShardResponse> call(LeaderCall call);
   /// Makes the calls concurrently. The responses are in their order.
   Task<std::vector<ShardResponse>> call_all(std::vector<LeaderCall> calls);
+
+  /// Makes the call in the background, and ignores its outcome.
+  void notify(LeaderCall call);
 
   Task<void> close();
 

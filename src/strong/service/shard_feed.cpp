@@ -189,7 +189,11 @@ class ShardFeed final : public Feed {
 
   /// The next keys of the cut with which since=0 begins.
   void take_page(const Page& page, std::vector<Change>& changes) {
-    for (const Listed& item : page.items) changes.push_back({item.key, true, item.value.etag});
+    for (const Listed& item : page.items) {
+      changes.push_back({item.key, true, item.value.etag});
+      if (subscription_->values())
+        changes.back().value = EventValue{item.value.content_type, item.value.bytes};
+    }
     if (!page.items.empty()) cursor_.next = page.items.back().key + '\0';
     if (!page.more) {
       cursor_.pins.clear();
@@ -201,7 +205,8 @@ class ShardFeed final : public Feed {
   void take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
     for (EventGroup& group : events.groups) {
       for (KeyEvent& event : group.events)
-        changes.push_back({std::move(event.key), event.etag != 0, event.etag});
+        changes.push_back(
+            {std::move(event.key), event.etag != 0, event.etag, {}, std::move(event.value)});
       place.position.count = group.count;
       changes.back().cursor = cursor();
     }
@@ -224,17 +229,19 @@ class ShardFeed final : public Feed {
 }  // namespace
 
 Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, BucketRoute route,
-                                               std::string prefix, std::string since,
-                                               Instant deadline) {
+                                               Watch watch, Instant deadline) {
   if (!route.watched)
     co_return Failure{FailureCode::invalid_argument,
-                      "the bucket cannot be watched; it must be created with watch=true"};
-  if (prefix.size() > strong_key_size_max)
+                      "the bucket cannot be watched; set watch=true for it first"};
+  if (auto failure = route.check_level(watch.values ? "a watch with values" : ""))
+    co_return *failure;
+  if (watch.prefix.size() > strong_key_size_max)
     co_return Failure{FailureCode::invalid_argument,
                       "a prefix may have up to " + std::to_string(strong_key_size_max) + " bytes"};
-  auto feed = std::make_unique<ShardFeed>(subscriptions.of(route), std::move(prefix));
-  const bool resumes = since != "now" && since != "0";
-  const Outcome<void> opened = co_await feed->open(std::move(since), deadline);
+  auto feed =
+      std::make_unique<ShardFeed>(subscriptions.of(route, watch.values), std::move(watch.prefix));
+  const bool resumes = watch.since != "now" && watch.since != "0";
+  const Outcome<void> opened = co_await feed->open(std::move(watch.since), deadline);
   if (opened) co_return std::unique_ptr<Feed>(std::move(feed));
   Failure failure = opened.error();
   // A watch that has not begun fails like any other request to a shard without a leader.

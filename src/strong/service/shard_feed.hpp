@@ -11,7 +11,6 @@ namespace ouro::strong {
 
 /// As Service::watch().
 Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, BucketRoute route,
-                                               std::string prefix, std::string since,
-                                               Instant deadline);
+                                               Watch watch, Instant deadline);
 
 }  // namespace ouro::strong

@@ -53,10 +53,11 @@ class Subscription::Confirmation {
   std::shared_ptr<Subscription> owner_;
 };
 
-Subscription::Subscription(ShardClient& client, BucketRoute route)
+Subscription::Subscription(ShardClient& client, BucketRoute route, bool values)
     : client_(client),
       clock_(client.clock()),
       route_(std::move(route)),
+      values_(values),
       fanout_(route_.layout.shards, event_buffer_bytes),
       fetches_(clock_, fetch_calls_max, waiting_fetches_max),
       shards_(route_.layout.shards) {}
@@ -189,14 +190,14 @@ void Subscription::hurry(std::uint32_t shard) {
 }
 
 Task<Outcome<Events>> Subscription::poll(std::uint32_t shard, PollCall request, Instant deadline) {
-  ShardResponse response = co_await client_.call(poll_call(shard, request, deadline));
+  ShardResponse response = co_await client_.call(poll_call(shard, std::move(request), deadline));
   Outcome<Events> events = expect_response<Events>(std::move(response));
   if (!events && events.error().code == FailureCode::not_strong) fail(events.error());
   co_return events;
 }
 
-LeaderCall Subscription::poll_call(std::uint32_t shard, const PollCall& request,
-                                   Instant deadline) const {
+LeaderCall Subscription::poll_call(std::uint32_t shard, PollCall request, Instant deadline) const {
+  request.values = values_;
   return {route_.address(shard), encode_shard_request(request), RetryState::Kind::read, deadline};
 }
 
@@ -228,12 +229,13 @@ Failure Subscription::unconfirmed(std::uint32_t shard) const {
               " that has a quorum; resume from the last cursor, on another node if possible"};
 }
 
-std::shared_ptr<Subscription> Subscriptions::of(const BucketRoute& route) {
-  if (const auto found = by_bucket_.find(route.first_era); found != by_bucket_.end())
+std::shared_ptr<Subscription> Subscriptions::of(const BucketRoute& route, bool values) {
+  const std::pair key(route.first_era, values);
+  if (const auto found = by_bucket_.find(key); found != by_bucket_.end())
     if (auto running = found->second.lock(); running && !running->failure()) return running;
   std::erase_if(by_bucket_, [](const auto& each) { return each.second.expired(); });
-  auto created = std::make_shared<Subscription>(client_, route);
-  by_bucket_[route.first_era] = created;
+  auto created = std::make_shared<Subscription>(client_, route, values);
+  by_bucket_[key] = created;
   return created;
 }
 

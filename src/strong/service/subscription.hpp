@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace ouro::strong {
@@ -26,10 +27,12 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
  public:
   using Shards = std::vector<std::uint32_t>;  ///< Ascending.
 
-  Subscription(ShardClient& client, BucketRoute route);
+  Subscription(ShardClient& client, BucketRoute route, bool values);
 
   ShardClient& client() const { return client_; }
   const BucketRoute& route() const { return route_; }
+  /// Whether its events carry values.
+  bool values() const { return values_; }
   EventFanout& fanout() { return fanout_; }
   /// Bounds the calls that feeds make by themselves. The unit is one call.
   kv::Turns& fetches() { return fetches_; }
@@ -54,7 +57,7 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   /// Ends the pause that follows events that nobody was waiting for.
   void hurry(std::uint32_t shard);
 
-  LeaderCall poll_call(std::uint32_t shard, const PollCall& request, Instant deadline) const;
+  LeaderCall poll_call(std::uint32_t shard, PollCall request, Instant deadline) const;
   /// The failure of a watch that has no contact with the shard's leader.
   Failure unconfirmed(std::uint32_t shard) const;
 
@@ -87,6 +90,7 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   ShardClient& client_;
   Clock& clock_;
   const BucketRoute route_;
+  const bool values_;
   EventFanout fanout_;
   kv::Turns fetches_;
   std::vector<Shard> shards_;
@@ -95,16 +99,17 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   std::optional<Failure> failure_;
 };
 
-/// The subscriptions of one data loop, one for each bucket that is watched there.
+/// The subscriptions of one data loop, one for each bucket that is watched there without values,
+/// and one for each that is watched with them.
 class Subscriptions {
  public:
   explicit Subscriptions(ShardClient& client) : client_(client) {}
 
-  std::shared_ptr<Subscription> of(const BucketRoute& route);
+  std::shared_ptr<Subscription> of(const BucketRoute& route, bool values);
 
  private:
   ShardClient& client_;
-  std::map<Era, std::weak_ptr<Subscription>> by_bucket_;
+  std::map<std::pair<Era, bool>, std::weak_ptr<Subscription>> by_bucket_;
 };
 
 }  // namespace ouro::strong

@@ -1,0 +1,57 @@
+#include "strong/leader/key_remover.hpp"
+
+#include <memory>
+
+namespace ouro::strong {
+
+void KeyRemover::remove_if_due(std::string key) {
+  struct Removal {
+    ReadSet reads;
+    HoldId hold = 0;
+  };
+  const auto removal = std::make_shared<Removal>();
+  removal->reads.keys.push_back({std::move(key), true, false});
+  ++pending_;
+  removal->hold = holds_.acquire(claims_of(removal->reads), Instant::max(), [this, removal](bool) {
+    reader_.read(removal->reads, [this, removal](Result<SeenRows> seen) {
+      --pending_;
+      holds_.release(removal->hold);
+      if (seen)
+        finish(removal->reads.keys[0].key, seen->read.keys[0].row);
+      else
+        failed_ = true;
+    });
+  });
+}
+
+void KeyRemover::finish(const std::string& key, const KeyRow& row) {
+  const bool lost = row.lease != 0 && row.lease < first_revision(journal_.position().recovered_era);
+  if (!lost && !is_overdue(row.expires, journal_.key_time())) return;
+  Part part;
+  part.writes.push_back({key, {}, 0, row.expires});
+  journal_.write(std::move(part));
+}
+
+std::optional<Failure> KeyRemover::check_overdue(CallHandle call, const ReadSet& reads,
+                                                 const ShardRead& read) {
+  if (read.receipt) return std::nullopt;
+  bool overdue = false;
+  const auto examine = [&](const std::string& key, const KeyRow& row) {
+    if (!is_overdue(row.expires, call.arrived)) return;
+    overdue = true;
+    if (is_overdue(row.expires, journal_.key_time())) remove_if_due(key);
+  };
+  for (std::size_t at = 0; at < read.keys.size(); ++at)
+    examine(reads.keys[at].key, read.keys[at].row);
+  for (const RangedKey& each : read.ranged) examine(each.key, each.state.row);
+  if (overdue) return overdue_key();
+  return std::nullopt;
+}
+
+Failure overdue_key() {
+  return {FailureCode::expiry_unconfirmed,
+          "a key is past its expiry, which is not confirmed yet; after an outage that can take "
+          "until the clocks have been steady for two minutes. Retry later"};
+}
+
+}  // namespace ouro::strong

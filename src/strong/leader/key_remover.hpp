@@ -1,0 +1,52 @@
+// Deletes keys that have expired, and keeps requests from seeing them before that.
+#pragma once
+
+#include "strong/leader/calls.hpp"
+#include "strong/leader/hold_queue.hpp"
+#include "strong/leader/key_reader.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::strong {
+
+/// An expiry is a write under an exclusive hold, so it has one place in the serial order and is
+/// final. Hiding the key instead would let a reader see it gone while a transaction that has read
+/// it is still running.
+class KeyRemover {
+ public:
+  KeyRemover(Journal& journal, HoldQueue& holds, KeyReader& reader)
+      : journal_(journal), holds_(holds), reader_(reader) {}
+
+  /// Queues for the key's hold at once, ahead of all later requests. Then deletes the key if it is
+  /// still expired, or of a lease that a recovery has ended.
+  void remove_if_due(std::string key);
+  /// Calls of remove_if_due() that have not finished.
+  std::size_t pending() const { return pending_; }
+  /// Whether a key could not be read since the last call.
+  bool take_failure() { return std::exchange(failed_, false); }
+
+  /// Fails with expiry_unconfirmed if `read` has a key that was past its expiry when `call`
+  /// arrived, and starts the removal of such keys.
+  std::optional<Failure> check_overdue(CallHandle call, const ReadSet& reads,
+                                       const ShardRead& read);
+
+ private:
+  void finish(const std::string& key, const KeyRow& row);
+
+  Journal& journal_;
+  HoldQueue& holds_;
+  KeyReader& reader_;
+  std::size_t pending_ = 0;
+  bool failed_ = false;
+};
+
+constexpr bool is_overdue(ShardTime expires, ShardTime time) {
+  return expires != 0 && expires <= time;
+}
+
+Failure overdue_key();
+
+}  // namespace ouro::strong

@@ -41,6 +41,8 @@ struct WriteTerms {
   /// the TTL. The bucket's limits on values and siblings do not apply, since the data once met
   /// them.
   std::optional<WallTime> restored_expiry{};
+  /// The value takes over the expiry of the values that it replaces, if there are any.
+  bool keep_ttl = false;
 };
 
 struct Put {

@@ -19,6 +19,7 @@ struct ChangeEvent {
   unsigned siblings = 0;  ///< Values it has at the same time.
   std::string etag;       ///< Of the newest; empty if it does not exist.
   std::string context;    ///< For the next write of the key; covers every write that this tells of.
+  std::vector<FoundValue> values{};  ///< If the watch asked for them. Newest first.
 };
 
 struct Changes {
@@ -58,6 +59,7 @@ struct Watch {
   /// The client waits only briefly, so the changes after a cursor are read from the replicas at
   /// once. Otherwise the newest of them may follow a moment after the watch has begun.
   bool brief = false;
+  bool values = false;  ///< Events carry the values of their keys.
 };
 
 /// Serves the clients of one event loop; for use on that loop only.

@@ -59,7 +59,8 @@ std::vector<CommandBody> every_command() {
           CreateStrong{"b", CreateStep::activate, 300, {}},
           ReportShard{"b", 3, 7, 300, true},
           RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
-          RaiseEra{900, "b"}};
+          RaiseEra{900, "b"},
+          RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4, true}}};
 }
 
 State busy_state() {

@@ -170,6 +170,8 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, ForgetNames>) {
     io.number(body.closed);
     names_fields(io, body);
+  } else if constexpr (std::is_same_v<Kind, RecordBackup>) {
+    backup_record_fields(io, body.backup);
   } else if constexpr (is_strong_command<Kind>) {
     strong_command_fields(io, body);
   } else {

@@ -19,7 +19,7 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"double_arcs", 1},    {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
      {"close_names", 1},    {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1},
      {"set_node_key", 2},   {"change_access", 2},     {"create_strong", 2},   {"report_shard", 2},
-     {"recover_shards", 2}, {"raise_era", 2}}};
+     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3}}};
 
 }  // namespace
 

@@ -238,12 +238,17 @@ struct RaiseEra {
   std::string bucket{};  ///< If not empty: this bucket takes such an era, unless it has one.
 };
 
+/// Replaces State::last_backup.
+struct RecordBackup {
+  BackupRecord backup{};
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
-                 CreateStrong, ReportShard, RecoverShards, RaiseEra>;
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup>;
 
 struct Command {
   CommandBody body;

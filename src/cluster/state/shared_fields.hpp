@@ -58,4 +58,15 @@ void owners_fields(Io& io, Value& owners) {
   io.sequence(owners, ring::arc_count_max, [&io](auto& owner) { io.number(owner); });
 }
 
+template <class Io, class Value>
+void backup_record_fields(Io& io, Value& backup) {
+  io.text(backup.id, StateLimits::backup_id_bytes);
+  io.text(backup.destination, StateLimits::backup_destination_bytes);
+  io.number(backup.started_us);
+  io.number(backup.finished_us);
+  io.number(backup.keys);
+  io.number(backup.bytes);
+  io.number(backup.partial, 1);
+}
+
 }  // namespace ouro::cluster

@@ -31,6 +31,8 @@ struct StateLimits {
   static constexpr std::size_t node_key_bytes = 64;
   static constexpr std::size_t who_bytes = 256;
   static constexpr std::size_t what_bytes = 1024;
+  static constexpr std::size_t backup_id_bytes = 128;
+  static constexpr std::size_t backup_destination_bytes = 512;
   static constexpr std::size_t members = 4096;         ///< That are not removed.
   static constexpr std::size_t bucket_names = 100000;  ///< With those of dropped buckets.
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
@@ -183,6 +185,19 @@ struct AuditEntry {
   Origin origin;
 };
 
+/// A backup that succeeded, as the command that made it has reported it.
+struct BackupRecord {
+  std::string id;
+  std::string destination;       ///< Without credentials.
+  std::uint64_t started_us = 0;  ///< By the cluster's time, in microseconds since 1970.
+  std::uint64_t finished_us = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;
+  bool partial = false;  ///< It covers selected buckets only.
+
+  bool operator==(const BackupRecord&) const = default;
+};
+
 struct State {
   std::uint64_t cluster = 0;
   std::uint64_t hash_seed = 0;
@@ -214,7 +229,8 @@ struct State {
   AccessState access;
   /// Strong buckets. The properties of those that are not being created are in `buckets`.
   SharedMap<StrongBucket> strong;
-  Era era = 0;  ///< The highest that was issued.
+  Era era = 0;                              ///< The highest that was issued.
+  std::optional<BackupRecord> last_backup;  ///< From feature level 3 on.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -506,9 +506,10 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [cluster, time_us, era, nodes, feature_level, unreachable]
+                required: [cluster, founding, time_us, era, nodes, feature_level, unreachable]
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
+                  founding: { type: string, description: "Its founding id in hexadecimal, which differs after the cluster is rebuilt. All zeros if it has none yet." }
                   time_us: { type: integer, description: Microseconds since 1970. }
                   era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: The number of nodes that own data. }
@@ -632,6 +633,7 @@ paths:
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
+        - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
         "200":

@@ -89,7 +89,7 @@ constexpr std::array table{
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
           "generation first last limit cursor"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
-          "generation repeated append", restore_body_max},
+          "generation repeated append remove", restore_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
 
     Route{get, "/v1/ring", allow::any_grant, get_ring},

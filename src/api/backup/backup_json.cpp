@@ -12,6 +12,7 @@ namespace ouro::api {
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
                              const std::vector<std::string>& unreachable) {
   return dump_json(Json{{"cluster", hex16(view.cluster())},
+                        {"founding", hex16(state.founding_id)},
                         {"time_us", now},
                         {"era", state.era},
                         {"nodes", state.table.seats.size()},

@@ -26,6 +26,7 @@ struct BackupQuery {
   kv::RangeRead range{};
   bool repeated = false;
   bool append = false;
+  bool remove = false;
   bool empty = false;
 };
 
@@ -42,7 +43,8 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       continue;
     }
     const bool is_token = name == "first" || name == "last";
-    const bool is_flag = name == "repeated" || name == "append" || name == "empty";
+    const bool is_flag =
+        name == "repeated" || name == "append" || name == "remove" || name == "empty";
     std::uint64_t number = 0;
     const char* const end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number, is_token ? 16 : 10);
@@ -53,6 +55,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (is_token) (name == "first" ? range.first : range.last) = number;
     if (name == "repeated") query.repeated = number == 1;
     if (name == "append") query.append = number == 1;
+    if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
@@ -91,7 +94,7 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
       return Problem(413, "batch_too_large",
                      "a request has at most " + std::to_string(restore_records_max) + " records");
     std::erase_if(record.values, [&batch](const RecordValue& value) {
-      return value.expires != 0 && value.expires <= batch.now;
+      return !batch.remove && value.expires != 0 && value.expires <= batch.now;
     });
     if (!record.values.empty()) batch.records.push_back(std::move(record));
   }
@@ -188,9 +191,11 @@ Task<HttpResponse> post_backup_records(Call call) {
   const Services& with = call.services;
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
+  if (query->remove && query->append)
+    co_return problem_response(bad_parameter("remove cannot be combined with append"), call.asked);
   RestoreBatch batch{
-      call.name.bucket,  std::move(call.request.body), {}, query->repeated, query->append,
-      with.clock.wall(), query->range.deadline};
+      call.name.bucket,  std::move(call.request.body), {},           query->repeated, query->append,
+      with.clock.wall(), query->range.deadline,        query->remove};
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_generation(with, query->range);

@@ -50,6 +50,22 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
   }
 }
 
+/// Deletes the values that a read shows.
+Task<void> remove_values(const Services& with, const RestoreBatch& batch,
+                         const BackupRecord& record, std::optional<Problem>& problem) {
+  if (problem) co_return;
+  const kv::KeyName name{batch.bucket, std::string(record.key)};
+  kv::Get get{name, std::nullopt, batch.deadline};
+  const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
+  if (!found) {
+    problem = problem_of(found.error());
+    co_return;
+  }
+  kv::Remove remove{name, found->context, std::nullopt, batch.deadline};
+  const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
+  if (!removed) problem = problem_of(removed.error());
+}
+
 }  // namespace
 
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch) {
@@ -58,8 +74,8 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
   std::vector<kv::Write> writes;
   std::vector<const BackupRecord*> together, alone;
   for (const BackupRecord& record : batch.records) {
-    const bool plain =
-        !batch.repeated && !batch.append && record.values.size() == 1 && with.together != nullptr;
+    const bool plain = !batch.repeated && !batch.append && !batch.remove &&
+                       record.values.size() == 1 && with.together != nullptr;
     (plain ? together : alone).push_back(&record);
     if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
   }
@@ -72,8 +88,9 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
   std::optional<Problem> problem;
   std::vector<Task<void>> operations;
   operations.reserve(alone.size());
+  const auto change = batch.remove ? remove_values : write_values;
   for (const BackupRecord* const record : alone)
-    operations.push_back(write_values(with, batch, *record, problem));
+    operations.push_back(change(with, batch, *record, problem));
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;

@@ -21,6 +21,7 @@ struct RestoreBatch {
   bool append = false;    ///< The values become siblings of those that their keys have.
   WallTime now = 0;
   Instant deadline{};
+  bool remove = false;  ///< The keys are deleted, and the values are ignored.
 
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),

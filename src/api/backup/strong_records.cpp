@@ -38,6 +38,10 @@ std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
         (open.size > 0 && open.size + size > strong::txn_write_size_max / 2))
       transactions.push_back(std::exchange(open, {}).txn);
     open.size += size;
+    if (batch.remove) {
+      open.txn.then.push_back({strong::Operation::Kind::remove, std::string(record.key)});
+      continue;
+    }
     open.txn.then.push_back({strong::Operation::Kind::put, std::string(record.key),
                              batch.bytes_of(value), std::string(value.content_type),
                              std::string(value.meta), batch.ttl_of(value)});

@@ -19,6 +19,19 @@ struct ClusterInfo {
   unsigned nodes = 1;     ///< That own data.
   unsigned feature_level = 2;
   std::vector<std::string> unreachable{};  ///< Members that are not declared lost.
+  std::uint64_t founding = 0;              ///< 0: the node does not report it.
+
+  /// False if the two are known to describe different clusters.
+  bool may_be(const ClusterInfo& other) const {
+    return id == other.id && (founding == other.founding || founding == 0 || other.founding == 0);
+  }
+  /// Names the cluster's checkpoint and journals.
+  std::uint64_t identity() const { return founding != 0 ? founding : id; }
+};
+
+struct Caller {
+  std::string user{};  ///< Empty without authentication.
+  bool may_import_access = false;
 };
 
 struct NamePage {
@@ -47,6 +60,7 @@ struct RecordBatch {
   std::string_view records{};
   bool repeated = false;  ///< Some of the keys may have been written already.
   bool append = false;    ///< The values become siblings of those that their keys have.
+  bool remove = false;    ///< The keys are deleted. Needs feature level 3.
 };
 
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).
@@ -64,6 +78,7 @@ class Cluster {
   virtual Result<RecordPage> read(const PageRequest& request) = 0;
   /// Users and roles, as JSON.
   virtual Result<std::string> export_access() = 0;
+  virtual Result<Caller> caller() = 0;
 
   virtual Status import_access(const std::string& access) = 0;
   /// Strong buckets that are created afterwards get an era above this one.

@@ -65,13 +65,22 @@ Result<std::vector<StoredObject>> list_all(ObjectStore& store, Environment& envi
   return objects;
 }
 
+Status DestinationLock::write_object() {
+  Status written = store_.put(name_, lock_content);
+  // Prune must run on a full volume, where an empty file often still fits.
+  if (!written && written.error().code == ErrorCode::no_space &&
+      name_.starts_with(exclusive_prefix))
+    return store_.put(name_, "");
+  return written;
+}
+
 Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
   const std::lock_guard guard(writing_);
   name_ = fmt::format("{}{}-{:016x}", mode == LockMode::shared ? shared_prefix : exclusive_prefix,
                       ttl_.count(), environment_.next());
   const Status written = with_retries(environment_, [this] {
     renewed_ = environment_.elapsed();
-    return store_.put(name_, lock_content);
+    return write_object();
   });
   if (!written) return written.error();
   Result<std::vector<StoredObject>> locks = list_all(store_, environment_, "locks/");
@@ -82,7 +91,8 @@ Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
     } else {
       LockRivals rivals = find_rivals(*locks, *own);
       // If this fails, the next run tries again.
-      for (const StoredObject& lock : rivals.expired) static_cast<void>(store_.remove(lock.name));
+      for (const StoredObject& lock : rivals.expired)
+        if (!store_.remove(lock.name)) break;
       locks = std::move(rivals.live);
     }
   }
@@ -133,7 +143,7 @@ Status DestinationLock::keep() {
   const std::unique_lock guard(writing_, std::try_to_lock);
   if (!guard.owns_lock() || !held_) return {};  // another thread renews or releases it
   if (began < retry_at_) return {};
-  const bool written = store_.put(name_, lock_content).has_value();
+  const bool written = write_object().has_value();
   if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
   // A write that ends too late may have followed the lock's removal by a rival.
   Status young = check_age();

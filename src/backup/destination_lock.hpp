@@ -49,6 +49,8 @@ class DestinationLock {
   /// Returns the live rivals, and holds the lock if there are none.
   Result<std::vector<StoredObject>> try_acquire(LockMode mode);
   Status check_age();
+  /// The caller holds writing_.
+  Status write_object();
 
   ObjectStore& store_;
   Environment& environment_;

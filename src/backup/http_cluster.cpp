@@ -61,7 +61,8 @@ class HttpCluster final : public Cluster {
                          json.at("era"),
                          json.at("nodes"),
                          json.at("feature_level"),
-                         json.at("unreachable").get<std::vector<std::string>>()};
+                         json.at("unreachable").get<std::vector<std::string>>(),
+                         std::stoull(json.value("founding", "0"), nullptr, 16)};
     });
   }
 
@@ -112,6 +113,14 @@ class HttpCluster final : public Cluster {
 
   Result<std::string> export_access() override { return send("GET", "/v1/auth/export"); }
 
+  Result<Caller> caller() override {
+    return parse_response<Caller>(send("GET", "/v1/auth/whoami"), [](const nlohmann::json& json) {
+      const auto verbs = json.at("verbs").get<std::vector<std::string>>();
+      return Caller{json.at("user").is_null() ? "" : json.at("user").get<std::string>(),
+                    std::ranges::count(verbs, "auth") > 0};
+    });
+  }
+
   Status import_access(const std::string& access) override {
     return status_of(send("POST", "/v1/auth/import", access));
   }
@@ -132,8 +141,9 @@ class HttpCluster final : public Cluster {
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {
     const std::string target =
-        fmt::format("{}?generation={}{}{}", bucket_path("records", batch.bucket), batch.generation,
-                    batch.repeated ? "&repeated=1" : "", batch.append ? "&append=1" : "");
+        fmt::format("{}?generation={}{}{}{}", bucket_path("records", batch.bucket),
+                    batch.generation, batch.repeated ? "&repeated=1" : "",
+                    batch.append ? "&append=1" : "", batch.remove ? "&remove=1" : "");
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),
         [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });

@@ -3,7 +3,8 @@ backup = declare_dependency(
     'store/directory_store.cpp', 'store/s3_location.cpp', 'store/s3_store.cpp', 'store/s3_xml.cpp', 'store/sigv4.cpp',
     'destination_lock.cpp', 'repository.cpp', 'operations/catalog.cpp', 'operations/create.cpp',
     'operations/parallel.cpp', 'operations/prune.cpp', 'operations/restore.cpp', 'operations/verify.cpp',
-    'http_cluster.cpp', 'operations/restore_plan.cpp',
+    'http_cluster.cpp', 'operations/restore_plan.cpp', 'format/patch.cpp', 'operations/restore_access.cpp',
+    'operations/restore_target.cpp', 'operations/segment_writer.cpp',
     override_options: light_optimization + no_unity.get('backup', []),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

@@ -1,5 +1,7 @@
 #include "backup/repository.hpp"
 
+#include "backup/format/patch.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -151,6 +153,29 @@ Result<std::string> Repository::read_chunk(const Digest& id, const MasterKey* ke
   return records;
 }
 
+Result<Repository::ChainContent> Repository::read_chain(const Chunk& chunk, const MasterKey* key) {
+  Result<std::string> records = read_chunk(chunk.id, key);
+  if (!records) return records.error();
+  std::uint64_t stored = records->size();
+  for (const Digest& id : chunk.patches) {
+    const Result<std::string> patch = read_chunk(id, key);
+    if (!patch) return patch.error();
+    stored += patch->size();
+    records = apply_patch(*records, *patch);
+    if (!records) return about_object(chunk_name(id), records.error());
+  }
+  return ChainContent{*std::move(records), stored};
+}
+
+void Repository::warn_of_unusable(const Error& error) {
+  constexpr std::uint64_t warnings_max = 10;
+  const std::uint64_t count = ++unusable_;
+  if (count <= warnings_max)
+    environment_.notify("warning: " + error.message + "; the new backup does not depend on it");
+  if (count == warnings_max + 1)
+    environment_.notify("warning: more objects of earlier backups cannot be read");
+}
+
 Status Repository::check_chunk(const Digest& id) {
   const Result<std::string> object = get(chunk_name(id));
   const Result<Envelope> envelope = envelope_of(object, ObjectKind::chunk);
@@ -161,9 +186,8 @@ Result<Repository::StoredChunk> Repository::store_chunk(std::string_view records
   const Digest id = chunk_id(records, active_key());
   const Result<std::string> existing = read_chunk(id, active_key());
   if (existing) return StoredChunk{id, 0};
-  if (!is_damage(existing.error())) return existing.error();
-  if (existing.error().code == ErrorCode::corruption)
-    environment_.notify("warning: " + existing.error().message + "; writing it again");
+  if (!is_unusable(existing.error())) return existing.error();
+  if (existing.error().code != ErrorCode::not_found) warn_of_unusable(existing.error());
   const std::string object =
       seal_object({ObjectKind::chunk, {}, records}, active_key(), environment_);
   if (const Status written = put(chunk_name(id), object); !written) return written.error();

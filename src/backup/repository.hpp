@@ -4,6 +4,7 @@
 #include "backup/destination_lock.hpp"
 #include "backup/format/manifest.hpp"
 
+#include <atomic>
 #include <functional>
 #include <optional>
 #include <string>
@@ -20,6 +21,12 @@ std::string manifest_name(const std::string& id);
 /// Whether an error of a read is about the object itself, and not about access to it.
 inline bool is_damage(const Error& error) {
   return error.code == ErrorCode::corruption || error.code == ErrorCode::not_found;
+}
+
+/// Whether an error of a read means that a new backup must do without the object: it is damaged,
+/// missing, or not readable for another lasting reason, such as an archive storage class.
+inline bool is_unusable(const Error& error) {
+  return !is_transient(error) && error.code != ErrorCode::closed;
 }
 
 /// Retries transient failures, and checks the lock before every attempt at a change. Errors name
@@ -58,8 +65,14 @@ class Repository {
   Result<ManifestIndex> read_index(const std::string& name);
   Result<Manifest> read_manifest(const std::string& name);
 
-  /// The records of a chunk, verified against its id.
+  /// The records of a chunk before its patches, or a patch, verified against its id.
   Result<std::string> read_chunk(const Digest& id, const MasterKey* key);
+  struct ChainContent {
+    std::string records{};
+    std::uint64_t stored = 0;  ///< Bytes of the chunk and its patches, uncompressed.
+  };
+  /// The records of a chunk with its patches applied.
+  Result<ChainContent> read_chain(const Chunk& chunk, const MasterKey* key);
   /// Verifies only the checksum, which needs no key.
   Status check_chunk(const Digest& id);
 
@@ -67,14 +80,17 @@ class Repository {
     Digest id{};
     std::size_t written = 0;  ///< Bytes. 0: an existing chunk was verified and is reused.
   };
-  /// Stores records under the active key. A damaged chunk of the same id is replaced.
+  /// Stores records or a patch under the active key. An unusable object of that id is replaced.
   Result<StoredChunk> store_chunk(std::string_view records);
+  /// Reports the first few objects that a new backup does without.
+  void warn_of_unusable(const Error& error);
 
  private:
   ObjectStore& store_;
   Environment& environment_;
   const Keyring* keys_;
   DestinationLock lock_;
+  std::atomic<std::uint64_t> unusable_ = 0;
 };
 
 /// Releases the repository's lock at the end of a scope.

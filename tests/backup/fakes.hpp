@@ -107,11 +107,19 @@ struct MemoryCluster final : Cluster {
   MemoryCluster(FakeEnvironment& its, std::uint64_t its_id) : environment(its), id(its_id) {}
 
   void fill(const std::string& bucket, int keys, const std::string& value) {
-    for (int i = 0; i < keys; ++i) {
-      const std::string key = "key" + std::to_string(i);
-      append_record(buckets[bucket].records[hash64(key)] = "",
-                    {key, {{"text/plain", "", 0, value}}});
-    }
+    for (int i = 0; i < keys; ++i) put(bucket, "key" + std::to_string(i), value);
+  }
+  void put(const std::string& bucket, const std::string& key, const std::string& value,
+           WallTime expires = 0) {
+    append_record(buckets[bucket].records[hash64(key)] = "",
+                  {key, {{"text/plain", "", expires, value}}});
+  }
+  /// All disks are lost, and the cluster is founded again from the same configuration.
+  void wipe() {
+    buckets.clear();
+    cuts.clear();
+    era = 0;
+    ++founding;
   }
   /// Everything that a restore must reproduce.
   std::string contents() const {
@@ -125,7 +133,8 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
-      return Result<ClusterInfo>(ClusterInfo{id, environment.wall(), era, 3, 2, down});
+      return Result<ClusterInfo>(ClusterInfo{id, environment.wall(), era, 3, level, down,
+                                             reports_founding ? founding : 0});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
@@ -157,7 +166,7 @@ struct MemoryCluster final : Cluster {
       auto at = from.records.lower_bound(request.cursor.empty() ? request.range.first
                                                                 : std::stoull(request.cursor));
       const auto end = from.records.upper_bound(request.range.last);
-      for (std::size_t left = std::min<std::size_t>(request.limit, 5); at != end && left > 0;
+      for (std::size_t left = std::min(request.limit, page_keys); at != end && left > 0;
            --left, ++keys_read)
         page.records += at++->second;
       if (at != end) page.cursor = std::to_string(page.token = at->first);
@@ -165,6 +174,7 @@ struct MemoryCluster final : Cluster {
     });
   }
   Result<std::string> export_access() override { return access; }
+  Result<Caller> caller() override { return user; }
   Status import_access(const std::string& json) override {
     access = json;
     return {};
@@ -197,6 +207,10 @@ struct MemoryCluster final : Cluster {
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
         return Error{ErrorCode::io, "value_too_large"};
       for (RecordIterator each(batch.records); each.next(); ++keys_written) {
+        if (batch.remove) {
+          to.records.erase(hash64(each.record().key));
+          continue;
+        }
         std::string& stored = to.records[hash64(each.record().key)];
         BackupRecord record = each.record();
         const std::string before = std::exchange(stored, {});
@@ -213,6 +227,11 @@ struct MemoryCluster final : Cluster {
 
   FakeEnvironment& environment;
   std::uint64_t id;
+  std::uint64_t founding = 1000 * id;
+  bool reports_founding = true;  ///< Release 0.2.0 does not.
+  unsigned level = 3;
+  std::size_t page_keys = 5;
+  Caller user{"", true};
   std::map<std::string, Bucket> buckets;
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.
   std::uint64_t era = 0;
@@ -241,7 +260,7 @@ struct BackupWorld {
   Result<CreateReport> create(bool resume = false) { return create_of(source, resume); }
   Result<CreateReport> create_of(Cluster& cluster, bool resume = false) {
     Repository to = repository();
-    return create_backup(cluster, to, {1, false, resume, {60, 60, 200}, 10});
+    return create_backup(cluster, to, {1, false, resume, sizes, 10});
   }
   Result<RestoreReport> restore(RestoreOptions options = {}) {
     Repository from = repository();
@@ -271,6 +290,13 @@ struct BackupWorld {
   MemoryCluster source{environment, 1};
   MemoryCluster target{environment, 2};
   const Keyring* keys = nullptr;
+  ChunkSizes sizes{60, 60, 200, 0};
 };
+
+inline RestoreOptions replacing() {
+  RestoreOptions options;
+  options.may_replace = [](const std::vector<std::string>&) { return true; };
+  return options;
+}
 
 }  // namespace ouro::backup

@@ -6,12 +6,6 @@
 namespace ouro::backup::operations_test {
 namespace {
 
-RestoreOptions replacing() {
-  RestoreOptions options;
-  options.may_replace = [](const std::vector<std::string>&) { return true; };
-  return options;
-}
-
 enum class Fault { crash, one_timeout };
 
 /// Fails step number `at`, and after a crash all later ones. Sets `reached` if it gets that far.
@@ -308,7 +302,7 @@ TEST_CASE("prune counts complete backups for each cluster, and deletes only what
   REQUIRE(world.create_of(world.target).has_value());
   REQUIRE(world.create().has_value());
   const auto intact = world.store.objects;
-  world.source.fill("small", 1, "changed");
+  world.source.fill("small", 3, "changed");
   REQUIRE(world.create().has_value());
   world.store.objects["chunks/notes.txt"] = {"not ours"};
 
@@ -363,10 +357,10 @@ TEST_CASE("quorums are lowered to the size of the target cluster") {
 
 TEST_CASE("the default backup is never a guess between clusters") {
   const std::vector<CatalogEntry> catalog{{{"a", 1}}, {{"b", 2}}};
-  CHECK(*latest_backup(catalog, 1) == "a");
-  CHECK(latest_backup(catalog, 3).error().code == ErrorCode::invalid_argument);
-  CHECK(*latest_backup({catalog.front()}, 3) == "a");
-  CHECK(latest_backup({catalog.front(), {{"c"}, "damaged"}}, 1).error().code ==
+  CHECK(latest_backup(catalog, 1, 9)->id == "a");
+  CHECK(latest_backup(catalog, 3, 9).error().code == ErrorCode::invalid_argument);
+  CHECK(latest_backup({catalog.front()}, 3, 9)->id == "a");
+  CHECK(latest_backup({catalog.front(), {{"c"}, "damaged"}}, 1, 9).error().code ==
         ErrorCode::corruption);
 }
 

@@ -77,6 +77,16 @@ class Backups:
         etags = [value["etag"] for record in self.expected["strong_keys"] for value in record["values"]]
         self.assertGreater(node.get("revised", "jobs").headers["etag"], max(etags))
 
+    def test_new_backups_share_the_destination_and_a_prune_keeps_the_last_of_the_release(self):
+        older, newer = sorted(backup["id"] for backup in self.offline("list", *self.plain)["backups"])
+        [node] = servers.start_cluster(self.addCleanup, ["n1"], CURRENT)
+        output_of(node.command("backup", "restore", *self.plain))
+        for _ in range(2):
+            output_of(node.command("backup", "create", *self.plain))
+        pruned = self.offline("prune", *self.plain, "--keep", 1)
+        self.assertEqual((pruned["deleted"][0], pruned["kept"][0], len(pruned["kept"])), (older, newer, 2))
+        self.assertEqual([backup["ok"] for backup in self.offline("verify", *self.plain)["backups"]], [True, True])
+
     def test_the_encrypted_backup_is_restored_whole_into_a_single_node(self):
         [node] = servers.start_cluster(self.addCleanup, ["n1"], CURRENT)
         output_of(node.command("backup", "restore", *self.encrypted))

@@ -1,5 +1,6 @@
 // What a backup's destination can hold or respond: objects, manifests, journals, the records of
 // chunks, and S3's XML. The first byte of an input selects the parser.
+#include "backup/format/patch.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/store/s3_xml.hpp"
 #include "base/check.hpp"
@@ -22,13 +23,10 @@ Result<Manifest> parse_manifest(std::string_view object) {
   return open_manifest(*envelope, nullptr);
 }
 
-/// The input is the sized open part and then the content, so that it need not be compressed.
-void try_manifest(std::string_view input) {
-  Reader reader(input);
-  const std::string_view open = reader.sized(), content = reader.rest();
+void try_manifest_version(std::string_view open, std::string_view content, std::uint8_t version) {
   SeededRandom random(1);
   const Result<Manifest> manifest =
-      parse_manifest(seal_object({ObjectKind::manifest, open, content}, nullptr, random));
+      parse_manifest(seal_object({ObjectKind::manifest, open, content, version}, nullptr, random));
   if (!manifest) return;
   static_cast<void>(sequence_of(manifest->summary.id));
   for (const BucketBackup& bucket : manifest->buckets)
@@ -36,6 +34,14 @@ void try_manifest(std::string_view input) {
   const std::string sealed = seal_manifest(*manifest, nullptr, random);
   const Result<Manifest> again = parse_manifest(sealed);
   check(again.has_value() && seal_manifest(*again, nullptr, random) == sealed);
+}
+
+/// The input is the sized open part and then the content, so that it need not be compressed.
+void try_manifest(std::string_view input) {
+  Reader reader(input);
+  const std::string_view open = reader.sized(), content = reader.rest();
+  try_manifest_version(open, content, 1);
+  try_manifest_version(open, content, 2);
 }
 
 /// The input is an object without its checksum.
@@ -47,7 +53,7 @@ void try_object(std::string_view input) {
   const Result<Envelope> envelope = check_object(object, ObjectKind::chunk);
   if (!envelope) return;
   const Result<std::string> content = open_object(*envelope, nullptr);
-  check(!content || content->size() <= object_size_max);
+  check(!content || content->size() <= chunk_size_max);
 }
 
 void try_records(std::string_view input) {
@@ -55,8 +61,14 @@ void try_records(std::string_view input) {
     const Result<RecordPage> again = decode_record_page(encode_record_page(*page));
     check(again.has_value() && again->records == page->records && again->cursor == page->cursor);
   }
+  const std::string_view earlier = input.substr(input.size() / 2);
+  static_cast<void>(apply_patch(earlier, input));
   const Result<std::vector<std::string_view>> batches = split_batches(input);
   if (!batches) return;
+  for (const std::string_view base : {earlier, input}) {
+    const Result<std::string> patched = apply_patch(base, make_patch(base, input));
+    check(patched.has_value() && *patched == input);
+  }
   std::string joined;
   for (const std::string_view batch : *batches) {
     RecordIterator each(batch);

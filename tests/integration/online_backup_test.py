@@ -88,6 +88,45 @@ class OnlineBackupTest(BackupTest):
         self.failure(3, "list", self.root / "mistyped")
         self.assertFalse((self.root / "mistyped").exists())
 
+    def test_changes_are_stored_as_patches_that_outlive_a_prune(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        node.ask("PUT", "/v1/buckets/strong", '{"conflict":"strong","shards":1}')
+        for bucket in ("b", "strong"):
+            fill(node, bucket, 200, "x" * 100)
+        self.backup("create", destination, *flags)
+        for bucket in ("b", "strong"):
+            node.put("key7", "changed", bucket=bucket)
+            node.delete("key0", bucket)
+        second = self.backup("create", destination, *flags)
+        self.assertEqual((second["chunks_written"], second["chunks_reused"]), (2, 2))
+        self.assertEqual(second["founding"], node.ask("GET", "/v1/backup").json()["founding"])
+        for wrong in ("7", "6M", "0d"):
+            self.failure(2, "prune", destination, "--keep-within", wrong)
+        self.assertEqual(self.backup("prune", destination, "--keep-within", "1d")["deleted"], [])
+        pruned = self.backup("prune", destination, "--keep", "1")
+        self.assertEqual((len(pruned["deleted"]), pruned["chunks_deleted"]), (1, 0))
+        for bucket in ("b", "strong"):
+            self.backup("restore", destination, *flags, "--bucket", bucket, "--as", f"{bucket}-copy")
+            self.assertEqual(contents(node, f"{bucket}-copy"), contents(node, bucket))
+
+    def test_a_restore_by_prefix_replaces_only_those_keys(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        buckets = {"plain": '{"require_context":true}', "strong": '{"conflict":"strong","shards":2}'}
+        for bucket, properties in buckets.items():
+            node.ask("PUT", f"/v1/buckets/{bucket}", properties)
+            fill(node, bucket, 30)
+        self.backup("create", destination, *flags)
+        expected = {}
+        for bucket in buckets:
+            node.put("other", "newer", bucket=bucket)
+            expected[bucket] = contents(node, bucket)
+            node.put("key1-extra", "newer", bucket=bucket)
+        node.put("key12", "newer", bucket="strong")
+        self.failure(2, "restore", destination, *flags, "--yes", "--prefix", "")
+        self.assertIn("--yes", self.failure(4, "restore", destination, *flags, "--prefix", "key1"))
+        self.assertEqual(self.backup("restore", destination, *flags, "--prefix", "key1", "--yes")["keys"], 22)
+        self.assertEqual({bucket: contents(node, bucket) for bucket in buckets}, expected)
+
     def test_a_secure_cluster_needs_the_backup_verb_and_a_key(self):
         demo, destination, key = self.demo(1, secure=True), self.root / "backups", self.root / "backup.key"
         admin = demo.nodes[0]
@@ -108,6 +147,11 @@ class OnlineBackupTest(BackupTest):
         self.assertIn("--key-file", self.failure(2, "verify", destination))
         self.failure(7, "restore", destination, *flags, "--key-file", key, "--users", "--yes")
         self.backup("restore", destination, *flags, "--key-file", key, "--yes")
+
+        admin.ask("PUT", "/v1/auth/users/archivist-user", '{"roles":["admin"]}')
+        done = self.run_backup(0, "restore", destination, *flags, "--key-file", key, "--users", "--yes")
+        self.assertIn(b"warning: user archivist-user", done.stderr)
+        self.assertEqual(admin.ask("GET", "/v1/auth/users/archivist-user").json()["roles"], ["admin"])
 
         self.environment = {}
         target, to_target = self.single_node("target")
@@ -130,6 +174,10 @@ class OnlineBackupTest(BackupTest):
         for query in ("", "?append=1"):
             self.assertEqual(node.ask("POST", f"/v1/backup/records/parts{query}", record).status, 200)
         self.assertEqual([value["value"] for value in contents(node, "parts")[encoded(b"k")]], 2 * ["new", "old"])
+        for query, status in (("remove=1&append=1", 400), ("remove=1", 200), ("remove=1", 200)):
+            self.assertEqual(node.ask("POST", f"/v1/backup/records/parts?{query}", record).status, status)
+        self.assertEqual(node.get("k", "parts").status, 404)
+        node.put("other", "v", bucket="parts")
         self.assertEqual(node.ask("DELETE", "/v1/backup/buckets/parts").status, 204)
         self.assertEqual(node.ask("POST", "/v1/backup/records/b", b"\x01x\x01\x00\x00\x01\x00").json()["expired"], 1)
         self.assertTrue(node.ask("GET", "/v1/backup/records/b").body.endswith(record))

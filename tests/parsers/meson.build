@@ -14,6 +14,7 @@ if get_option('b_sanitize').contains('address')
       'api/strong/request_json', 'api/strong/response_json', 'security/token'],
     'file_decoders': [
       'backup/format/digest', 'backup/format/envelope', 'backup/format/manifest', 'backup/operations/restore_plan',
+      'backup/format/patch',
       'backup/store/s3_xml', 'cli/interchange/batch_operation', 'cli/interchange/csv_records',
       'cli/interchange/csv_scanner', 'cli/interchange/json_records', 'cli/interchange/json_scanner',
       'cli/interchange/record_builder', 'cli/interchange/record_input', 'cli/interchange/text_input',

@@ -1,6 +1,7 @@
 // Content-defined chunking of a stream of records. Pure code.
 #pragma once
 
+#include "backup/format/manifest.hpp"
 #include "base/hash.hpp"
 
 #include <cstddef>
@@ -14,6 +15,8 @@ struct ChunkSizes {
   std::size_t min = std::size_t{256} << 10;
   std::size_t spread = std::size_t{1} << 20;  ///< The mean size beyond `min`.
   std::size_t max = std::size_t{4} << 20;     ///< Exceeded by at most one record.
+  std::size_t patched_min = 4096;  ///< A smaller chunk is written again instead of patched.
+  std::size_t patches = chunk_patches_max;  ///< The longest chain of patches on a chunk.
 };
 
 /// A record ends a chunk with a probability that is proportional to its size, decided by the hash

@@ -12,7 +12,6 @@ namespace ouro::backup {
 namespace {
 
 constexpr std::string_view object_magic = "OUROBACK";
-constexpr std::uint8_t object_version = 1;
 constexpr int compression_level = 1;
 
 Error damaged_object(std::string what) { return {ErrorCode::corruption, std::move(what)}; }
@@ -21,9 +20,9 @@ Aead cipher_of(const MasterKey& key, std::string_view salt) {
   return Aead(derive_key(key.secret, "ouro backup object " + std::string(salt)));
 }
 
-Result<std::string> decompress(std::string_view frame) {
+Result<std::string> decompress(std::string_view frame, std::size_t size_max) {
   const unsigned long long size = ZSTD_getFrameContentSize(frame.data(), frame.size());
-  if (size > object_size_max) return damaged_object("its content has no valid size");
+  if (size > size_max) return damaged_object("its content has no valid size");
   std::string content(size, '\0');
   if (ZSTD_decompress(content.data(), content.size(), frame.data(), frame.size()) != size)
     return damaged_object("its content does not decompress");
@@ -34,7 +33,7 @@ Result<std::string> decompress(std::string_view frame) {
 
 std::string seal_object(const ObjectParts& parts, const MasterKey* key, Random& random) {
   std::string object(object_magic);
-  put_fixed(object, object_version);
+  put_fixed(object, parts.version);
   put_fixed(object, parts.kind);
   put_fixed(object, key != nullptr ? key->id : no_master_key);
   const SecretKey salt = key != nullptr ? SecretKey::generate(random) : SecretKey();
@@ -62,11 +61,13 @@ Result<Envelope> check_object(std::string_view object, ObjectKind kind) {
   if (hash64(body) != load_fixed<std::uint64_t>(object.data() + body.size()))
     return damaged_object("its checksum is wrong");
   Reader reader(body.substr(object_magic.size()));
-  if (const auto version = reader.fixed<std::uint8_t>(); version != object_version)
+  const auto version = reader.fixed<std::uint8_t>();
+  if (version != 1 && (version != 2 || kind != ObjectKind::manifest))
     return Error{ErrorCode::unsupported,
                  "it has format version " + std::to_string(version) + "; use a newer ouro"};
   const bool right_kind = reader.fixed<ObjectKind>() == kind;
   Envelope envelope;
+  envelope.version = version;
   envelope.key = reader.fixed<MasterKeyId>();
   if (envelope.key != no_master_key) envelope.salt = reader.bytes(SecretKey::size);
   envelope.open = reader.sized();
@@ -76,16 +77,17 @@ Result<Envelope> check_object(std::string_view object, ObjectKind kind) {
   return envelope;
 }
 
-Result<std::string> open_object(const Envelope& envelope, const MasterKey* key) {
+Result<std::string> open_object(const Envelope& envelope, const MasterKey* key,
+                                std::size_t size_max) {
   if (envelope.key != (key != nullptr ? key->id : no_master_key))
     return damaged_object("it has another encryption key than its backup");
-  if (key == nullptr) return decompress(envelope.payload);
+  if (key == nullptr) return decompress(envelope.payload, size_max);
   std::string frame(envelope.payload);
   if (frame.size() < Aead::tag_size ||
       !cipher_of(*key, envelope.salt).open(0, envelope.head, frame))
     return damaged_object("it fails authentication");
   frame.resize(frame.size() - Aead::tag_size);
-  return decompress(frame);
+  return decompress(frame, size_max);
 }
 
 Digest chunk_id(std::string_view content, const MasterKey* key) {

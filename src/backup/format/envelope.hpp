@@ -15,6 +15,8 @@ namespace ouro::backup {
 
 /// The most bytes of an object, before and after compression.
 constexpr std::size_t object_size_max = std::size_t{256} << 20;
+/// The most bytes of a chunk's records or of a patch, uncompressed.
+constexpr std::size_t chunk_size_max = std::size_t{64} << 20;
 
 enum class ObjectKind : std::uint8_t { chunk = 1, manifest = 2, journal = 3 };
 
@@ -22,6 +24,7 @@ struct ObjectParts {
   ObjectKind kind = ObjectKind::chunk;
   std::string_view open{};     ///< Readable without the key, and authenticated with it.
   std::string_view content{};  ///< Compressed and, with a key, encrypted.
+  std::uint8_t version = 1;    ///< 2 exists for manifests only.
 };
 
 /// `key` may be null. `random` gives the salt that makes the encryption key unique to the object.
@@ -34,14 +37,16 @@ struct Envelope {
   std::string_view salt{};
   std::string_view head{};  ///< Everything before the payload.
   std::string_view payload{};
+  std::uint8_t version = 1;
 };
 
 /// Needs no key. Errors: corruption; unsupported for a later version.
 Result<Envelope> check_object(std::string_view object, ObjectKind kind);
 
 /// The content. `key` must be the one that the envelope names, or null if it names none.
-/// Error corruption.
-Result<std::string> open_object(const Envelope& envelope, const MasterKey* key);
+/// Error corruption, also for content of more than `size_max` bytes, which is not allocated.
+Result<std::string> open_object(const Envelope& envelope, const MasterKey* key,
+                                std::size_t size_max = chunk_size_max);
 
 /// The name of a chunk: its SHA-256, or with a key an HMAC, which reveals nothing of the content.
 Digest chunk_id(std::string_view content, const MasterKey* key);

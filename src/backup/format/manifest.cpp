@@ -1,5 +1,6 @@
 #include "backup/format/manifest.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "runtime/time_text.hpp"
 
@@ -15,12 +16,19 @@ namespace {
 
 Error malformed_manifest() { return {ErrorCode::corruption, "it does not decode"}; }
 
-/// A number of items that follow, each of at least one byte.
-std::uint64_t read_count(Reader& reader) { return reader.varint_up_to(reader.rest().size()); }
+constexpr std::size_t manifest_name_max = 255;  // of a backup, a bucket or a node
+constexpr std::size_t manifest_missed_max = 65'536;
+/// Only a configured bucket can be without a chunk, and a cluster has at most this many.
+constexpr std::size_t manifest_empty_buckets_max = 100'000;
+
+std::string_view read_text(Reader& reader, std::size_t size_max) {
+  return reader.bytes(reader.varint_up_to(size_max));
+}
 
 void put_summary(std::string& out, const Summary& summary) {
   put_sized(out, summary.id);
   put_fixed(out, summary.cluster);
+  if (summary.founding != 0) put_fixed(out, summary.founding);
   for (const std::uint64_t number :
        {summary.started, summary.finished, summary.buckets, summary.keys, summary.bytes})
     put_varint(out, number);
@@ -28,7 +36,8 @@ void put_summary(std::string& out, const Summary& summary) {
   for (const std::string& node : summary.missed) put_sized(out, node);
 }
 
-void put_bucket(std::string& out, const BucketBackup& bucket) {
+/// Appends the ids of the bucket's objects to `ids`, and all else to `out`.
+void put_bucket(std::string& out, std::string& ids, const BucketBackup& bucket, bool chained) {
   put_sized(out, bucket.info.name);
   put_varint(out, (bucket.info.configured ? 1 : 0) + (bucket.info.strong ? 2 : 0));
   put_varint(out, bucket.info.generation);
@@ -40,29 +49,54 @@ void put_bucket(std::string& out, const BucketBackup& bucket) {
     put_varint(out, segment.keys);
     put_varint(out, segment.bytes);
     put_varint(out, segment.chunks.size());
+    for (const Chunk& chunk : segment.chunks) {
+      check(chained || chunk.patches.empty());
+      ids += view_of(chunk.id);
+      if (!chained) continue;
+      for (const Digest& patch : chunk.patches) ids += view_of(patch);
+      put_varint(out, chunk.patches.size());
+      for (const std::uint64_t anchor : chunk.anchors) put_fixed(out, anchor);
+    }
   }
 }
 
-/// Takes the bucket's chunks from the front of `chunks`.
-BucketBackup read_bucket(Reader& reader, std::span<const Digest>& chunks) {
+/// Takes the ids of the chunk's objects from the front of `ids`, of which at most `spare` are
+/// patches.
+Chunk read_chain(Reader& reader, std::span<const Digest>& ids, bool chained, std::size_t spare) {
+  const std::size_t patches = chained ? reader.varint_up_to(std::min(chunk_patches_max, spare)) : 0;
+  const std::span<const Digest> own = ids.first(1 + patches);
+  ids = ids.subspan(own.size());
+  Chunk chunk{own.front(), std::vector<Digest>(own.begin() + 1, own.end())};
+  if (chained)
+    for (std::uint64_t& anchor : chunk.anchors) anchor = reader.fixed<std::uint64_t>();
+  return chunk;
+}
+
+BucketBackup read_bucket(Reader& reader, std::span<const Digest>& ids, bool chained) {
   BucketBackup bucket;
-  bucket.info.name = reader.sized();
+  bucket.info.name = read_text(reader, manifest_name_max);
   const std::uint64_t flags = reader.varint_up_to(3);
   bucket.info.configured = (flags & 1) != 0;
   bucket.info.strong = (flags & 2) != 0;
   bucket.info.generation = reader.varint();
-  bucket.info.properties = reader.sized();
-  for (std::uint64_t left = read_count(reader); left > 0 && reader.ok(); --left) {
-    Segment& segment = bucket.segments.emplace_back();
+  bucket.info.properties = read_text(reader, manifest_properties_max);
+  bucket.segments.resize(reader.varint_up_to(segments_per_bucket));
+  for (Segment& segment : bucket.segments) {
     segment.range.first = reader.fixed<std::uint64_t>();
     segment.range.last = reader.fixed<std::uint64_t>();
     segment.keys = reader.varint();
     segment.bytes = reader.varint();
-    const std::span<const Digest> own = chunks.first(reader.varint_up_to(chunks.size()));
-    segment.chunks.assign(own.begin(), own.end());
-    chunks = chunks.subspan(own.size());
+    for (std::uint64_t left = reader.varint_up_to(ids.size()); left > 0 && reader.ok(); --left)
+      segment.chunks.push_back(read_chain(reader, ids, chained, ids.size() - left));
   }
   return bucket;
+}
+
+/// The most bytes that the content of a manifest with this open part can have.
+std::size_t content_bound(const ManifestIndex& index) {
+  constexpr std::size_t bucket_size = manifest_properties_max + 2048, chunk_size = 32;
+  return std::min(object_size_max, manifest_access_max + (index.summary.buckets + 1) * bucket_size +
+                                       index.chunks.size() * chunk_size);
 }
 
 }  // namespace
@@ -85,12 +119,10 @@ std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random
   put_varint(content, manifest.era);
   put_sized(content, manifest.access);
   put_varint(content, manifest.buckets.size());
-  for (const BucketBackup& bucket : manifest.buckets) {
-    put_bucket(content, bucket);
-    for (const Segment& segment : bucket.segments)
-      for (const Digest& chunk : segment.chunks) open += view_of(chunk);
-  }
-  return seal_object({ObjectKind::manifest, open, content}, key, random);
+  const bool chained = manifest.summary.founding != 0;
+  for (const BucketBackup& bucket : manifest.buckets) put_bucket(content, open, bucket, chained);
+  const std::uint8_t version = chained ? 2 : 1;
+  return seal_object({ObjectKind::manifest, open, content, version}, key, random);
 }
 
 Result<ManifestIndex> read_index(const Envelope& envelope) {
@@ -98,32 +130,44 @@ Result<ManifestIndex> read_index(const Envelope& envelope) {
   ManifestIndex index;
   Summary& summary = index.summary;
   summary.key = envelope.key;
-  summary.id = reader.sized();
+  summary.id = read_text(reader, manifest_name_max);
   summary.cluster = reader.fixed<std::uint64_t>();
+  if (envelope.version == 2) summary.founding = reader.fixed<std::uint64_t>();
   for (std::uint64_t* const number :
        {&summary.started, &summary.finished, &summary.buckets, &summary.keys, &summary.bytes})
     *number = reader.varint();
-  for (std::uint64_t left = read_count(reader); left > 0 && reader.ok(); --left)
-    summary.missed.emplace_back(reader.sized());
+  for (std::uint64_t left = reader.varint_up_to(manifest_missed_max); left > 0 && reader.ok();
+       --left)
+    summary.missed.emplace_back(read_text(reader, manifest_name_max));
   index.chunks.resize(reader.rest().size() / sizeof(Digest));
   for (Digest& chunk : index.chunks) std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
-  if (!reader.finished()) return malformed_manifest();
+  if (!reader.finished() || (envelope.version == 2 && summary.founding == 0))
+    return malformed_manifest();
+  if (summary.buckets >
+      std::min(manifest_buckets_max, manifest_empty_buckets_max + index.chunks.size()))
+    return Error{ErrorCode::corruption, "it lists too many buckets"};
   return index;
 }
 
 Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
-  const Result<std::string> content = open_object(envelope, key);
-  if (!content) return content.error();
   const Result<ManifestIndex> index = read_index(envelope);
   if (!index) return index.error();
+  const Result<std::string> content = open_object(envelope, key, content_bound(*index));
+  if (!content) return content.error();
   Manifest manifest{index->summary};
   Reader reader(*content);
   manifest.era = reader.varint();
-  manifest.access = reader.sized();
-  std::span<const Digest> chunks = index->chunks;
-  for (std::uint64_t left = read_count(reader); left > 0 && reader.ok(); --left)
-    manifest.buckets.push_back(read_bucket(reader, chunks));
-  if (!reader.finished() || !chunks.empty()) return malformed_manifest();
+  manifest.access = read_text(reader, manifest_access_max);
+  if (reader.varint() != manifest.summary.buckets) return malformed_manifest();
+  std::span<const Digest> ids = index->chunks;
+  while (manifest.buckets.size() < manifest.summary.buckets) {
+    BucketBackup bucket = read_bucket(reader, ids, envelope.version == 2);
+    const bool in_order =
+        manifest.buckets.empty() || manifest.buckets.back().info.name < bucket.info.name;
+    if (!reader.ok() || !in_order) return malformed_manifest();
+    manifest.buckets.push_back(std::move(bucket));
+  }
+  if (!reader.finished() || !ids.empty()) return malformed_manifest();
   return manifest;
 }
 

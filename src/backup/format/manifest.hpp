@@ -4,6 +4,8 @@
 #include "backup/format/envelope.hpp"
 #include "runtime/clock.hpp"
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -13,6 +15,13 @@
 
 namespace ouro::backup {
 
+// A manifest beyond these limits is neither read nor written.
+constexpr std::size_t manifest_buckets_max = 1'000'000;
+constexpr std::size_t manifest_access_max = std::size_t{32} << 20;
+constexpr std::size_t manifest_properties_max = 4096;
+constexpr std::size_t segments_per_bucket = 16;
+constexpr std::size_t chunk_patches_max = 8;
+
 /// Both ends are included.
 struct TokenRange {
   std::uint64_t first = 0;
@@ -21,12 +30,24 @@ struct TokenRange {
   bool operator==(const TokenRange&) const = default;
 };
 
+/// The hashes of a chunk's first keys, by which the next backup finds its start. 0: no such key.
+using Anchors = std::array<std::uint64_t, 3>;
+
+/// Consecutive records: those of the object `id`, with the patches applied in order.
+struct Chunk {
+  Digest id{};
+  std::vector<Digest> patches{};
+  Anchors anchors{};  ///< Of the patched records.
+
+  bool operator==(const Chunk&) const = default;
+};
+
 /// A token range of one bucket that was read completely.
 struct Segment {
   TokenRange range{};
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;  ///< Of its records, uncompressed.
-  std::vector<Digest> chunks{};
+  std::vector<Chunk> chunks{};
 };
 
 struct BucketInfo {
@@ -53,13 +74,16 @@ struct Summary {
   std::uint64_t bytes = 0;
   std::vector<std::string> missed{};  ///< Nodes that could not be read, for some or all ranges.
   MasterKeyId key = no_master_key;
+  /// Distinguishes clusters with the same id, such as one that was rebuilt from its configuration.
+  /// 0 in a manifest of version 1, which also has neither patches nor anchors.
+  std::uint64_t founding = 0;
 };
 
 struct Manifest {
   Summary summary{};
   std::uint64_t era = 0;  ///< The highest that the cluster had issued when the backup ended.
   std::string access{};   ///< Users and roles, as JSON.
-  std::vector<BucketBackup> buckets{};
+  std::vector<BucketBackup> buckets{};  ///< In name order.
 };
 
 /// Sets the summary's counts from the buckets.
@@ -69,7 +93,7 @@ std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random
 
 struct ManifestIndex {
   Summary summary{};
-  std::vector<Digest> chunks{};  ///< Of all segments, in order.
+  std::vector<Digest> chunks{};  ///< The objects of all segments, patches included.
 };
 /// Errors: corruption, unsupported.
 Result<ManifestIndex> read_index(const Envelope& envelope);

@@ -2,23 +2,62 @@
 
 #include "backup/store/directory_store.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ouro::backup {
+namespace {
+
+/// The readable backups that are closest to a cluster, oldest first. One without a founding id may
+/// be of any cluster with its cluster id.
+std::vector<const Summary*> default_candidates(const std::vector<CatalogEntry>& catalog,
+                                               std::uint64_t cluster, std::uint64_t founding) {
+  std::vector<const Summary*> all, same_id, own;
+  bool has_own = false;
+  for (const CatalogEntry& entry : catalog) {
+    if (!entry.damage.empty()) continue;
+    const Summary& backup = entry.summary;
+    all.push_back(&backup);
+    if (backup.cluster != cluster) continue;
+    same_id.push_back(&backup);
+    if (backup.founding == founding || backup.founding == 0) own.push_back(&backup);
+    has_own = has_own || (founding != 0 && backup.founding == founding);
+  }
+  if (has_own) return own;
+  return same_id.empty() ? all : same_id;
+}
+
+/// The backup just before the first one of the history of `backup`, unless its own history
+/// continued afterwards. Null if there is none.
+const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Summary& backup) {
+  const Summary* before = nullptr;
+  bool begun = false;
+  for (const CatalogEntry& entry : catalog) {
+    begun = begun || same_history(entry.summary, backup);
+    if (!begun && entry.damage.empty()) before = &entry.summary;
+    if (begun && before != nullptr && same_history(entry.summary, *before)) return nullptr;
+  }
+  return before;
+}
+
+}  // namespace
 
 Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
                                                const std::vector<Digest>* present) {
   const Result<std::vector<std::string>> ids = repository.backup_ids();
   if (!ids) return ids.error();
   std::vector<CatalogEntry> catalog;
+  std::size_t withheld = 0;
   for (const std::string& id : *ids) {
     if (repository.environment().interrupted()) return interruption();
     Result<ManifestIndex> index = repository.read_index(manifest_name(id));
     if (!index && !is_damage(index.error()) && index.error().code != ErrorCode::unsupported)
-      return index.error();
+      if (!is_unusable(index.error()) || ++withheld == ids->size()) return index.error();
     CatalogEntry& entry = catalog.emplace_back();
     entry.summary = index ? std::move(index->summary) : Summary{id};
     if (!index) entry.damage = index.error().message;
@@ -62,34 +101,65 @@ Result<std::string> find_backup(const std::vector<std::string>& ids, const std::
                "several backups have the number " + wanted + "; pass the whole id"};
 }
 
-Result<std::string> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster) {
+Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
+                                    std::uint64_t founding) {
   if (catalog.empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
-  const auto is_own = [cluster](const CatalogEntry& entry) {
-    return entry.summary.cluster == cluster;
-  };
-  const bool has_own = std::ranges::any_of(catalog, is_own);
+  const std::vector<const Summary*> candidates = default_candidates(catalog, cluster, founding);
   auto newest = catalog.rbegin();
-  while (has_own && newest->damage.empty() && !is_own(*newest)) ++newest;
+  while (newest->damage.empty() && &newest->summary != candidates.back()) ++newest;
   if (!newest->damage.empty())
     return Error{ErrorCode::corruption, newest->damage + "; choose another backup with --backup"};
-  const auto is_other = [&newest](const CatalogEntry& entry) {
-    return entry.damage.empty() && entry.summary.cluster != newest->summary.cluster;
-  };
-  if (!has_own && std::ranges::any_of(catalog, is_other))
+  const Summary& chosen = newest->summary;
+  std::set<std::uint64_t> clusters, foundings;
+  for (const Summary* const candidate : candidates) {
+    clusters.insert(candidate->cluster);
+    if (candidate->founding != 0) foundings.insert(candidate->founding);
+  }
+  if (clusters.size() > 1 || foundings.size() > 1)
     return Error{ErrorCode::invalid_argument,
                  "the destination has backups of several clusters; choose one with --backup"};
-  return newest->summary.id;
+  for (auto other = catalog.rbegin(); chosen.keys == 0 && other != catalog.rend(); ++other)
+    if (other->summary.keys > 0)
+      return Error{ErrorCode::invalid_argument,
+                   fmt::format("the newest backup, {}, has no keys, but {} has {}; choose one with "
+                               "--backup",
+                               chosen.id, other->summary.id, other->summary.keys)};
+  const Summary* const before = predecessor_of(catalog, chosen);
+  if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
+  return DefaultBackup{
+      chosen.id, fmt::format("warning: backup {} has {} keys, but {} of an earlier cluster has {}; "
+                             "to restore that one, pass --backup",
+                             chosen.id, chosen.keys, before->id, before->keys)};
 }
 
 std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
-                                         std::size_t keep) {
-  std::map<std::uint64_t, std::size_t> kept;  // complete backups by cluster
+                                         Retention retention) {
+  struct Newer {  // complete backups
+    std::size_t count = 0;
+    WallTime newest = 0;
+  };
+  // By cluster id and founding id. Founding id 0 counts all with the cluster id.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, Newer> histories;
+  std::map<std::uint64_t, bool> found_keys;  // by cluster id, in backups without a founding id
   std::vector<std::string> expired;
   for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {
     if (!entry->damage.empty()) continue;  // its cluster is unknown
-    std::size_t& count = kept[entry->summary.cluster];
-    if (count >= keep) expired.push_back(entry->summary.id);
-    count += entry->complete() ? 1 : 0;
+    const Summary& backup = entry->summary;
+    const Newer newer = histories[{backup.cluster, backup.founding}];
+    const bool recent = retention.within != 0 && backup.started + retention.within >= newer.newest;
+    bool last = false;
+    if (backup.founding == 0 && entry->complete()) {
+      const auto [found, is_newest] = found_keys.try_emplace(backup.cluster, false);
+      last = is_newest || (backup.keys > 0 && !found->second);
+      found->second = found->second || backup.keys > 0;
+    }
+    if (newer.count >= std::max<std::size_t>(retention.count, 1) && !recent && !last)
+      expired.push_back(backup.id);
+    if (!entry->complete()) continue;
+    for (const std::uint64_t founding : std::set<std::uint64_t>{0, backup.founding}) {
+      Newer& counted = histories[{backup.cluster, founding}];
+      if (counted.count++ == 0) counted.newest = backup.started;
+    }
   }
   std::ranges::reverse(expired);
   return expired;

@@ -19,7 +19,8 @@ struct CatalogEntry {
 };
 
 /// Reads all manifests, oldest first, without a key. `present` is the sorted list of the
-/// destination's chunks, or null to leave `missing_chunks` at 0.
+/// destination's chunks, or null to leave `missing_chunks` at 0. A manifest that the destination
+/// does not return, such as an archived one, is an error only if it returns none.
 Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
                                                const std::vector<Digest>* present);
 
@@ -38,13 +39,34 @@ Result<std::vector<CatalogEntry>> list_backups(Repository& repository);
 /// invalid_argument if several match.
 Result<std::string> find_backup(const std::vector<std::string>& ids, const std::string& wanted);
 
-/// The backup to restore by default: the newest of `cluster`, or else the newest if all are of one
-/// cluster. It never passes over an unreadable manifest. Errors: not_found, corruption, and
-/// invalid_argument if the user must choose.
-Result<std::string> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster);
+/// Whether two backups have the same cluster id and founding id. Those without a founding id may
+/// still be of different clusters.
+inline bool same_history(const Summary& a, const Summary& b) {
+  return a.cluster == b.cluster && a.founding == b.founding;
+}
 
-/// The ids that are older than the newest `keep` complete backups of their cluster.
+struct DefaultBackup {
+  std::string id{};
+  std::string warning{};  ///< Names another backup that the user may have meant; or empty.
+};
+
+/// The backup to restore by default: the newest of the cluster with these ids, or else of the only
+/// history with its cluster id, or else of the only history. It never passes over an unreadable
+/// manifest, and is not empty unless all are. Errors: not_found, corruption, and invalid_argument
+/// if the user must choose.
+Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
+                                    std::uint64_t founding);
+
+/// Which backups of each history are kept: those that either rule selects.
+struct Retention {
+  std::size_t count = 1;  ///< The newest complete ones. 0 counts as 1.
+  /// Those that began at most this many microseconds before the newest complete one. 0: none.
+  WallTime within = 0;
+};
+
+/// The ids to delete, oldest first. Backups without a founding id are superseded by all later ones
+/// with their cluster id, except the last and the last with keys, which may be a lost cluster's.
 std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
-                                         std::size_t keep);
+                                         Retention retention);
 
 }  // namespace ouro::backup

@@ -1,6 +1,8 @@
 #include "backup/operations/create.hpp"
 
+#include "backup/operations/catalog.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/segment_writer.hpp"
 
 #include <fmt/format.h>
 
@@ -15,7 +17,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t segments_per_bucket = 16;
 constexpr std::size_t small_bucket_size = std::size_t{2} << 20;
 constexpr int bucket_attempts_max = 5;
 constexpr Duration checkpoint_interval = 10s;
@@ -50,6 +51,25 @@ std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
   return ranges;
 }
 
+/// The same range of the same bucket; null if the backup has none.
+const Segment* find_segment(const Manifest& backup, const std::string& name, TokenRange range) {
+  const auto bucket = std::ranges::lower_bound(
+      backup.buckets, name, {},
+      [](const BucketBackup& each) -> const std::string& { return each.info.name; });
+  if (bucket == backup.buckets.end() || bucket->info.name != name) return nullptr;
+  const auto segment = std::ranges::find(bucket->segments, range, &Segment::range);
+  return segment != bucket->segments.end() ? &*segment : nullptr;
+}
+
+/// Chains are shorter in a backup of terabytes, so that its manifest stays within its size limit.
+std::size_t affordable_patches(const Manifest& earlier) {
+  constexpr std::size_t objects_max = 4'000'000;
+  std::size_t chunks = 1;
+  for (const BucketBackup& bucket : earlier.buckets)
+    for (const Segment& segment : bucket.segments) chunks += segment.chunks.size();
+  return std::max<std::size_t>(objects_max / chunks, 1) - 1;
+}
+
 Error about_bucket(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
   return {error.code, "cannot back up bucket " + bucket + ": " + error.message};
@@ -61,7 +81,8 @@ class BackupRun {
       : cluster_(cluster),
         repository_(repository),
         environment_(repository.environment()),
-        options_(options) {}
+        options_(options),
+        sizes_(options.chunks) {}
 
   Result<CreateReport> run() {
     if (const Status allowed = check_encryption(); !allowed) return allowed.error();
@@ -93,23 +114,51 @@ class BackupRun {
     const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
     if (!info) return info.error();
     began_ = saved_ = environment_.elapsed();
-    start_time_ = summary_.started = info->time;
+    info_ = *info;
+    summary_.started = info->time;
     summary_.cluster = info->id;
+    if (info->feature_level >= 3) summary_.founding = info->founding;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
-    if (Status loaded = options_.resume ? load_checkpoint(*ids) : Status(); !loaded) return loaded;
+    Status loaded = load_previous(*ids);
+    if (loaded && options_.resume) loaded = load_checkpoint();
+    if (!loaded) return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
     return {};
   }
 
-  Status load_checkpoint(const std::vector<std::string>& finished) {
-    Result<Manifest> checkpoint = repository_.read_manifest(checkpoint_name(summary_.cluster));
-    if (!checkpoint && !is_damage(checkpoint.error())) return checkpoint.error();
+  /// Finds the cluster's newest backup whose manifest can be read.
+  Status load_previous(const std::vector<std::string>& ids) {
+    for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
+      if (environment_.interrupted()) return interruption();
+      const Result<ManifestIndex> index = repository_.read_index(manifest_name(*id));
+      if (!index && !is_unusable(index.error())) return index.error();
+      if (!index) repository_.warn_of_unusable(index.error());
+      if (!index || !same_history(index->summary, summary_)) continue;
+      previous_sequence_ = sequence_of(*id).value_or(0);
+      if (summary_.founding == 0 || index->summary.key != summary_.key) return {};
+      Result<Manifest> manifest = repository_.read_manifest(manifest_name(*id));
+      if (!manifest && !is_unusable(manifest.error())) return manifest.error();
+      if (!manifest) repository_.warn_of_unusable(manifest.error());
+      if (manifest) previous_ = *std::move(manifest);
+      sizes_.patches = std::min(sizes_.patches, affordable_patches(previous_));
+      return {};
+    }
+    return {};
+  }
+
+  Status load_checkpoint() {
+    Result<Manifest> checkpoint = repository_.read_manifest(checkpoint_name(info_.identity()));
+    // A checkpoint whose key was not given is the user's mistake, and is reported.
+    if (!checkpoint && (!is_unusable(checkpoint.error()) ||
+                        checkpoint.error().code == ErrorCode::invalid_argument))
+      return checkpoint.error();
     if (!checkpoint || checkpoint->summary.key != summary_.key ||
-        std::ranges::count(finished, checkpoint->summary.id) > 0) {
+        !same_history(checkpoint->summary, summary_) ||
+        sequence_of(checkpoint->summary.id) <= previous_sequence_) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
     }
@@ -201,14 +250,22 @@ class BackupRun {
     });
     if (earlier.info.generation != bucket.info.generation) return {};
     for (Segment& segment : earlier.segments) {
-      Status intact;
-      for (std::size_t i = 0; intact && i < segment.chunks.size(); ++i)
-        intact = environment_.interrupted() ? interruption()
-                                            : repository_.check_chunk(segment.chunks[i]);
-      if (!intact && !is_damage(intact.error())) return intact;
+      Status intact = check_objects(segment);
+      if (!intact && !is_unusable(intact.error())) return intact;
       if (!intact) continue;
       update([&] { report_.chunks_reused += segment.chunks.size(); });
       bucket.segments.push_back(std::move(segment));
+    }
+    return {};
+  }
+
+  Status check_objects(const Segment& segment) {
+    for (const Chunk& chunk : segment.chunks) {
+      Status intact =
+          environment_.interrupted() ? interruption() : repository_.check_chunk(chunk.id);
+      for (std::size_t i = 0; intact && i < chunk.patches.size(); ++i)
+        intact = repository_.check_chunk(chunk.patches[i]);
+      if (!intact) return intact;
     }
     return {};
   }
@@ -231,42 +288,37 @@ class BackupRun {
   }
 
   Status store_small_bucket(const BucketInfo& bucket, std::string_view records) {
-    Segment segment;
-    Chunker chunker(options_.chunks);
-    Status status = add_records(records, chunker, segment);
-    if (status) status = store_chunk(chunker, segment);
-    if (!status) return status;
+    SegmentWriter writer = writer_for(bucket.name, {});
+    if (Status added = writer.add(records); !added) return added;
     update([&] {
-      done_ += segment.bytes;
-      total_ += segment.bytes;
-      buckets_[bucket.name].segments = {std::move(segment)};
+      done_ += records.size();
+      total_ += records.size();
+      buckets_[bucket.name].segments.clear();
     });
-    return {};
+    return finish_segment(bucket.name, writer);
   }
 
   Status read_segment(SegmentTask& task, const std::atomic<bool>& cancelled) {
     PageRequest request{task.bucket.name, task.bucket.generation, task.range};
-    Segment segment{task.range};
-    Chunker chunker(options_.chunks);
+    SegmentWriter writer = writer_for(task.bucket.name, task.range);
     do {
       if (cancelled) return interruption();
       const Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
       if (!page) return page.error();
-      if (Status added = add_records(page->records, chunker, segment); !added) return added;
+      if (Status added = writer.add(page->records); !added) return added;
       request.cursor = page->cursor;
-      std::uint64_t estimate = extrapolate(segment.bytes, task.range, page->token);
+      std::uint64_t estimate = extrapolate(writer.bytes(), task.range, page->token);
       if (estimate == 0) estimate = task.estimate;
-      estimate = page->cursor.empty() ? segment.bytes : std::max(estimate, segment.bytes);
+      estimate = page->cursor.empty() ? writer.bytes() : std::max(estimate, writer.bytes());
       update([&] {
         done_ += page->records.size();
         total_ += estimate - std::exchange(task.estimate, estimate);
         environment_.progress("backing up", done_, total_);
       });
     } while (!request.cursor.empty());
-    if (Status stored = store_chunk(chunker, segment); !stored) return stored;
+    if (Status stored = finish_segment(task.bucket.name, writer); !stored) return stored;
     bool due = false;
     update([&] {
-      buckets_[task.bucket.name].segments.push_back(std::move(segment));
       due = environment_.elapsed() - saved_ >= checkpoint_interval;
       if (due) saved_ = environment_.elapsed();
     });
@@ -291,25 +343,18 @@ class BackupRun {
     }
   }
 
-  Status add_records(std::string_view records, Chunker& chunker, Segment& segment) {
-    RecordIterator each(records);
-    while (each.next()) {
-      ++segment.keys;
-      if (!chunker.add(each.record().key, each.encoded())) continue;
-      if (Status stored = store_chunk(chunker, segment); !stored) return stored;
-    }
-    segment.bytes += records.size();
-    return each.status();
+  SegmentWriter writer_for(const std::string& bucket, TokenRange range) {
+    return {repository_, sizes_, range, find_segment(previous_, bucket, range)};
   }
 
-  Status store_chunk(Chunker& chunker, Segment& segment) {
-    if (chunker.empty()) return {};
-    const Result<Repository::StoredChunk> stored = repository_.store_chunk(chunker.take());
-    if (!stored) return stored.error();
-    segment.chunks.push_back(stored->id);
+  Status finish_segment(const std::string& bucket, SegmentWriter& writer) {
+    Result<WrittenSegment> written = writer.finish();
+    if (!written) return written.error();
     const std::lock_guard lock(mutex_);
-    ++(stored->written > 0 ? report_.chunks_written : report_.chunks_reused);
-    report_.bytes_written += stored->written;
+    buckets_[bucket].segments.push_back(std::move(written->segment));
+    report_.chunks_written += written->chunks_written;
+    report_.chunks_reused += written->chunks_reused;
+    report_.bytes_written += written->bytes_written;
     return {};
   }
 
@@ -317,7 +362,7 @@ class BackupRun {
     const std::lock_guard lock(mutex_);
     Manifest manifest{summary_};
     manifest.summary.finished =
-        start_time_ + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
+        info_.time + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
     manifest.summary.missed.assign(missed_.begin(), missed_.end());
     for (const auto& [name, bucket] : buckets_) {
       const bool has_keys =
@@ -335,7 +380,7 @@ class BackupRun {
     const Manifest manifest = manifest_so_far();
     if (manifest.summary.keys == 0) return;
     static_cast<void>(
-        repository_.put(checkpoint_name(summary_.cluster),
+        repository_.put(checkpoint_name(info_.identity()),
                         seal_manifest(manifest, repository_.active_key(), environment_)));
   }
 
@@ -346,13 +391,21 @@ class BackupRun {
     // The era is read last, so that no cut has a higher one.
     const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
     if (!info) return info.error();
+    if (!info->may_be(info_))
+      return Error{ErrorCode::stale_epoch, "the cluster was replaced during the backup"};
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
     manifest.era = info->era;
+    const std::string object = seal_manifest(manifest, repository_.active_key(), environment_);
+    const Result<Manifest> readable =
+        open_manifest(*check_object(object, ObjectKind::manifest), repository_.active_key());
+    if (!readable)
+      return Error{ErrorCode::unsupported,
+                   "the backup exceeds the limits of a manifest: " + readable.error().message};
     Status status = repository_.lock().confirm();
     if (!status) return status;
     const std::string name = manifest_name(summary_.id);
-    status = repository_.put(name, seal_manifest(manifest, repository_.active_key(), environment_));
+    status = repository_.put(name, object);
     if (status) status = repository_.lock().confirm();
     if (!status) {
       // The write may have landed after a prune deleted the chunks.
@@ -360,7 +413,7 @@ class BackupRun {
       return status;
     }
     report_.summary = std::move(manifest.summary);
-    static_cast<void>(repository_.remove(checkpoint_name(summary_.cluster)));  // or a prune does
+    static_cast<void>(repository_.remove(checkpoint_name(info_.identity())));  // or a prune does
     return {};
   }
 
@@ -374,8 +427,11 @@ class BackupRun {
   Repository& repository_;
   Environment& environment_;
   const CreateOptions& options_;
+  ChunkSizes sizes_;
   Summary summary_;
-  WallTime start_time_ = 0;  // of this run, by the cluster's clock
+  ClusterInfo info_;                     // at the start of this run
+  std::uint64_t previous_sequence_ = 0;  // of the cluster's newest backup
+  Manifest previous_;                    // that backup, if this one can store changes against it
   Duration began_{};
 
   std::mutex mutex_;  // guards the rest while workers run
@@ -390,8 +446,8 @@ class BackupRun {
 
 }  // namespace
 
-std::string checkpoint_name(std::uint64_t cluster) {
-  return fmt::format("checkpoints/{:016x}", cluster);
+std::string checkpoint_name(std::uint64_t identity) {
+  return fmt::format("checkpoints/{:016x}", identity);
 }
 
 Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,

@@ -28,8 +28,10 @@ struct CreateReport {
 };
 
 /// The object that records the finished ranges of a cluster's running or interrupted backup.
-std::string checkpoint_name(std::uint64_t cluster);
+/// `identity` is ClusterInfo::identity().
+std::string checkpoint_name(std::uint64_t identity);
 
+/// From feature level 3 on, stores changes against the cluster's newest backup.
 /// Writes the manifest last. After a failure there is no new backup, and earlier ones are intact.
 Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,
                                    const CreateOptions& options);

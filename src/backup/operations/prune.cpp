@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 
 namespace ouro::backup {
 namespace {
@@ -23,9 +22,13 @@ void spare_chunks(std::vector<Digest> used, std::vector<Digest>& candidates) {
 Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
                                                    const std::vector<CatalogEntry>& catalog,
                                                    std::vector<Digest>& candidates) {
-  std::map<std::string, std::uint64_t> newest;  // sequence numbers by checkpoint name
-  for (const CatalogEntry& entry : catalog)
-    newest[checkpoint_name(entry.summary.cluster)] = sequence_of(entry.summary.id).value_or(0);
+  const auto is_superseded = [&catalog](const Summary& checkpoint) {
+    return std::ranges::any_of(catalog, [&checkpoint](const CatalogEntry& entry) {
+      return entry.summary.cluster == checkpoint.cluster &&
+             (checkpoint.founding == 0 || checkpoint.founding == entry.summary.founding) &&
+             sequence_of(entry.summary.id) >= sequence_of(checkpoint.id);
+    });
+  };
   std::vector<std::string> names, useless;
   const Status listed = repository.for_each("checkpoints/", [&names](const StoredObject& object) {
     const bool hexadecimal =
@@ -38,7 +41,7 @@ Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
   for (const std::string& name : names) {
     Result<ManifestIndex> index = repository.read_index(name);
     if (!index && !is_damage(index.error())) return index.error();
-    if (index && sequence_of(index->summary.id) > newest[name])
+    if (index && !is_superseded(index->summary))
       spare_chunks(std::move(index->chunks), candidates);
     else
       useless.push_back(name);
@@ -55,6 +58,33 @@ Status delete_objects(Repository& repository, std::size_t count, unsigned worker
   });
 }
 
+Retention retention_of(const PruneOptions& options) {
+  return {options.keep, options.keep_within_seconds * 1'000'000};
+}
+
+/// Takes the exclusive lock. If the destination is too full even for that, it first deletes the
+/// manifests of expired backups, which harms no other run, and returns their ids.
+Result<std::vector<std::string>> lock_for_pruning(Repository& repository,
+                                                  const PruneOptions& options) {
+  std::vector<std::string> deleted;
+  if (options.dry_run) return deleted;
+  Status locked = repository.lock().acquire(LockMode::exclusive);
+  if (!locked && locked.error().code == ErrorCode::no_space) {
+    const Result<std::vector<CatalogEntry>> catalog = list_backups(repository);
+    if (!catalog) return catalog.error();
+    if (std::ranges::all_of(*catalog, [](const CatalogEntry& e) { return e.damage.empty(); }))
+      deleted = expired_backups(*catalog, retention_of(options));
+    for (const std::string& id : deleted) {
+      if (const Status removed = repository.remove(manifest_name(id)); !removed)
+        return removed.error();
+      repository.environment().notify("the destination is full; deleted the manifest of " + id);
+    }
+    locked = repository.lock().acquire(LockMode::exclusive);
+  }
+  if (!locked) return locked.error();
+  return deleted;
+}
+
 }  // namespace
 
 Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& options) {
@@ -62,15 +92,15 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   const Result<std::vector<std::string>> ids = repository.backup_ids();
   if (!ids) return ids.error();
   if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
-  const Status locked = options.dry_run ? Status() : repository.lock().acquire(LockMode::exclusive);
-  if (!locked) return locked.error();
+  const Result<std::vector<std::string>> deleted_early = lock_for_pruning(repository, options);
+  if (!deleted_early) return deleted_early.error();
   const LockRelease release(repository);
   Result<ChunkInventory> inventory = list_chunks(repository);
   if (!inventory) return inventory.error();
   const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, &inventory->chunks);
   if (!catalog) return catalog.error();
 
-  PruneReport report{expired_backups(*catalog, std::max<std::size_t>(options.keep, 1))};
+  PruneReport report{expired_backups(*catalog, retention_of(options))};
   std::vector<Digest>& unused = inventory->chunks;
   for (const CatalogEntry& entry : *catalog) {
     if (std::ranges::count(report.deleted, entry.summary.id) > 0) continue;
@@ -96,6 +126,7 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
     status = delete_objects(repository, unused.size(), options.workers,
                             [&](std::size_t i) { return chunk_name(unused[i]); });
   if (!status) return status.error();
+  report.deleted.insert(report.deleted.begin(), deleted_early->begin(), deleted_early->end());
   return report;
 }
 

@@ -1,7 +1,7 @@
 // Deletes old backups and the chunks that only they used.
 #pragma once
 
-#include "backup/repository.hpp"
+#include "backup/operations/catalog.hpp"
 
 #include <cstddef>
 #include <string>
@@ -10,9 +10,10 @@
 namespace ouro::backup {
 
 struct PruneOptions {
-  std::size_t keep = 1;  ///< Complete backups of each cluster; at least 1.
+  std::size_t keep = 0;  ///< Complete backups of each cluster. The newest is always kept.
   bool dry_run = false;
   unsigned workers = 4;
+  std::uint64_t keep_within_seconds = 0;  ///< See Retention::within.
 };
 
 struct PruneReport {

@@ -2,7 +2,9 @@
 
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/restore_access.hpp"
 #include "backup/operations/restore_plan.hpp"
+#include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
 #include "runtime/record_parts.hpp"
 
@@ -18,7 +20,7 @@ namespace {
 
 struct ChunkTask {
   std::size_t bucket = 0;
-  Digest id{};
+  const Chunk* chunk = nullptr;
   std::uint64_t size = 0;  ///< Approximate.
   bool restored = false;
 };
@@ -26,6 +28,13 @@ struct ChunkTask {
 Error cannot_restore(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
   return {error.code, "cannot restore bucket " + bucket + ": " + error.message};
+}
+
+std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states) {
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(states.size());
+  for (const BucketState& state : states) numbers.push_back(state.info.generation);
+  return numbers;
 }
 
 class RestoreRun {
@@ -50,6 +59,7 @@ class RestoreRun {
     const LockRelease release(repository_);
     writable_ = *locked;
     Status status = choose_backup(*ids);
+    if (status && options_.access) status = check_access();
     if (status && !report_.resumed) status = prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
@@ -70,7 +80,21 @@ class RestoreRun {
   }
 
   std::string journal_object() const {
-    return journal_name(info_.id, options_.buckets, options_.rename);
+    return journal_name(info_.identity(), options_.buckets, options_.rename, options_.prefix);
+  }
+
+  WallTime cluster_time() {
+    return info_.time +
+           static_cast<WallTime>((environment_.elapsed() - began_) / std::chrono::microseconds(1));
+  }
+
+  RestoreTarget keys_of(const BucketState& state) {
+    return {cluster_, repository_, state.info, options_.prefix};
+  }
+
+  /// Whether a restore by prefix leaves the bucket itself as it is.
+  bool is_kept(const BucketState& state) const {
+    return !options_.prefix.empty() && (state.info.configured || !state.empty);
   }
 
   Status choose_backup(const std::vector<std::string>& ids) {
@@ -80,8 +104,11 @@ class RestoreRun {
     if (Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
     if (id->empty()) {
       const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository_, nullptr);
-      id = catalog ? latest_backup(*catalog, info_.id) : Result<std::string>(catalog.error());
-      if (!id) return id.error();
+      if (!catalog) return catalog.error();
+      const Result<DefaultBackup> latest = latest_backup(*catalog, info_.id, info_.founding);
+      if (!latest) return latest.error();
+      if (!latest->warning.empty()) environment_.notify(latest->warning);
+      id = latest->id;
     }
     journal_ = {*id};
     return open_backup(*id);
@@ -89,20 +116,58 @@ class RestoreRun {
 
   Status try_to_resume(const std::vector<std::string>& ids, const std::string& wanted) {
     const Result<std::string> object = repository_.get(journal_object());
-    if (!object) return is_damage(object.error()) ? Status() : object.error();
+    if (!object) return is_unusable(object.error()) ? Status() : object.error();
     const Result<RestoreJournal> journal = open_journal(*object);
     if (!journal || !is_recent(*journal, info_.time) ||
         std::ranges::count(ids, journal->backup) == 0 ||
         (!wanted.empty() && wanted != journal->backup))
       return {};
     if (Status opened = open_backup(journal->backup); !opened) return opened;
-    const Result<std::vector<std::uint64_t>> now = generations();
-    if (!now) return now.error();
-    if (*now != journal->generations) return {};
+    const Result<std::vector<BucketState>> states = targets(false);
+    if (!states) return states.error();
+    if (generations_of(*states) != journal->generations) return {};
+    const Result<bool> unchanged = matches_progress(*journal, *states);
+    if (!unchanged) return unchanged.error();
+    if (!*unchanged) {
+      environment_.notify("cannot resume the interrupted restore of backup " + journal->backup +
+                          ", because the buckets have changed since");
+      return {};
+    }
+    std::vector<std::string> names;
+    names.reserve(states->size());
+    for (const BucketState& state : *states) names.push_back(state.info.name);
+    if (!journal->into_empty && !(options_.may_replace && options_.may_replace(names)))
+      return Error{ErrorCode::exists, "the interrupted restore of backup " + journal->backup +
+                                          " replaces keys; nothing was changed. Pass --yes to "
+                                          "resume it"};
     journal_ = *journal;
     report_.resumed = true;
     environment_.notify("resuming the interrupted restore of backup " + journal_.backup);
     return {};
+  }
+
+  /// The journal alone proves nothing: clients may have written or deleted keys since.
+  Result<bool> matches_progress(const RestoreJournal& journal,
+                                const std::vector<BucketState>& states) {
+    std::vector<BucketProgress> progress;
+    std::uint64_t before = 0;  // chunks of earlier buckets
+    for (const BucketBackup& bucket : manifest_.buckets) {
+      progress.push_back(
+          {std::max(journal.done, before) - before, std::max(journal.started, before) - before});
+      for (const Segment& segment : bucket.segments) before += segment.chunks.size();
+    }
+    std::atomic<bool> matches = true;
+    const Status compared =
+        run_parallel(states.size(), options_.workers, [&](std::size_t i, const auto&) -> Status {
+          if (!matches) return {};
+          const Result<bool> same =
+              keys_of(states[i]).matches(manifest_.buckets[i], key_, progress[i], cluster_time());
+          if (!same) return cannot_restore(states[i].info.name, same.error());
+          if (!*same) matches = false;
+          return {};
+        });
+    if (!compared) return compared.error();
+    return matches.load();
   }
 
   Status open_backup(const std::string& id) {
@@ -132,26 +197,56 @@ class RestoreRun {
     return states;
   }
 
-  Result<std::vector<std::uint64_t>> generations() {
-    const Result<std::vector<BucketState>> states = targets(false);
-    if (!states) return states.error();
-    std::vector<std::uint64_t> numbers;
-    numbers.reserve(states->size());
-    for (const BucketState& state : *states) numbers.push_back(state.info.generation);
-    return numbers;
+  /// Users and roles are imported last, because they change what this run may do.
+  Status check_access() {
+    if (info_.feature_level < 2)
+      return Error{ErrorCode::unsupported, "--users needs feature level 2; nothing was changed"};
+    const Result<Caller> caller = retried([&] { return cluster_.caller(); });
+    if (!caller) return caller.error();
+    if (!caller->may_import_access)
+      return Error{ErrorCode::denied, "--users needs the permission auth; nothing was changed"};
+    const Result<std::string> current = retried([&] { return cluster_.export_access(); });
+    if (!current) return current.error();
+    Result<AccessImport> planned = plan_access_import(manifest_.access, *current, caller->user);
+    if (!planned) return planned.error();
+    access_ = *std::move(planned);
+    if (access_.spares_user)
+      environment_.notify("warning: user " + caller->user +
+                          " and that user's roles are not restored, because the backup would take "
+                          "the permission auth from the user who restores it");
+    return {};
+  }
+
+  /// The names of the buckets that have keys to replace, in order.
+  Result<std::vector<std::string>> occupied_buckets(const std::vector<BucketState>& states) {
+    std::vector<std::string> occupied;
+    for (std::size_t i = 0; i < states.size(); ++i) {
+      const BucketState& state = states[i];
+      Result<bool> has_keys = !state.empty;
+      if (is_kept(state)) {
+        if (const Status same = check_same_type(manifest_.buckets[i].info, state.info); !same)
+          return same.error();
+        has_keys = keys_of(state).has_keys();
+      }
+      if (!has_keys) return cannot_restore(state.info.name, has_keys.error());
+      if (*has_keys) occupied.push_back(state.info.name);
+    }
+    return occupied;
   }
 
   /// Nothing is deleted unless the user agrees and every chunk that replaces it is intact.
-  Status check_replacement(const std::vector<BucketState>& states) {
-    std::vector<std::string> occupied;
-    for (const BucketState& state : states)
-      if (!state.empty) occupied.push_back(state.info.name);
+  Status check_replacement(const std::vector<std::string>& occupied) {
     if (occupied.empty()) return {};
+    if (!options_.prefix.empty() && info_.feature_level < 3)
+      return Error{ErrorCode::unsupported,
+                   "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
+                   "the upgrade, or restore under another name with --as"};
     if (!options_.may_replace || !options_.may_replace(occupied))
-      return Error{ErrorCode::exists,
-                   fmt::format("not empty: bucket {}; nothing was changed. Pass --yes to replace "
-                               "the contents, or restore one bucket under another name with --as",
-                               fmt::join(occupied, ", "))};
+      return Error{
+          ErrorCode::exists,
+          fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
+                      "the contents, or restore one bucket under another name with --as",
+                      options_.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
     const auto problems =
         ChunkVerifier(repository_, options_.workers).verify(manifest_.buckets, key_);
     if (!problems) return problems.error();
@@ -164,26 +259,37 @@ class RestoreRun {
   Status prepare_buckets() {
     const Result<std::vector<BucketState>> states = targets(true);
     if (!states) return states.error();
-    Status status = check_replacement(*states);
+    const Result<std::vector<std::string>> occupied = occupied_buckets(*states);
+    if (!occupied) return occupied.error();
+    journal_.into_empty = occupied->empty();
+    Status status = check_replacement(*occupied);
     // These can be refused, so they come before anything is deleted.
-    if (status) status = check_creation();
+    if (status) status = check_creation(*states);
     if (status) status = raise_era();
-    if (status && options_.access)
-      status = retried([&] { return cluster_.import_access(manifest_.access); });
     if (!status) return status;
-    for (std::size_t i = 0; i < states->size(); ++i)
-      if (status = prepare(manifest_.buckets[i].info, (*states)[i]); !status)
-        return cannot_restore(manifest_.buckets[i].info.name, status.error());
-    Result<std::vector<std::uint64_t>> numbers = generations();
-    if (!numbers) return numbers.error();
-    journal_.generations = *std::move(numbers);
+    for (std::size_t i = 0; i < states->size(); ++i) {
+      const BucketState& state = (*states)[i];
+      if (!is_kept(state)) {
+        status = prepare(with_default_replication(manifest_.buckets[i].info, state.info), state);
+      } else if (std::ranges::binary_search(*occupied, state.info.name)) {
+        emptied_.push_back(state.info.name);
+        status = keys_of(state).remove_keys();
+      }
+      if (!status) return cannot_restore(state.info.name, status.error());
+    }
+    const Result<std::vector<BucketState>> prepared = targets(false);
+    if (!prepared) return prepared.error();
+    journal_.generations = generations_of(*prepared);
     return {};
   }
 
-  Status check_creation() {
+  Status check_creation(const std::vector<BucketState>& states) {
     const Result<ClusterInfo> now = retried([&] { return cluster_.info(); });
     if (!now) return now.error();
-    return check_strong_creation(manifest_.buckets, *now);
+    std::vector<BucketBackup> created;
+    for (std::size_t i = 0; i < states.size(); ++i)
+      if (!is_kept(states[i])) created.push_back({manifest_.buckets[i].info});
+    return check_strong_creation(created, *now);
   }
 
   Status raise_era() {
@@ -201,21 +307,23 @@ class RestoreRun {
       environment_.notify(
           fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
                       bucket.name, info_.nodes));
-    const Preparation steps = prepare_bucket(bucket, properties->loading, target);
+    // After a restore by prefix, finish() cannot tell which buckets this run created.
+    const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
+    const Preparation steps = prepare_bucket(bucket, wanted, target);
     Status status;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && !target.empty) emptied_.push_back(bucket.name);
     if (status && steps.configure)
-      status = retried([&] { return cluster_.configure(bucket.name, properties->loading); });
+      status = retried([&] { return cluster_.configure(bucket.name, wanted); });
     return status;
   }
 
   Status load_chunks() {
     for (std::size_t i = 0; i < manifest_.buckets.size(); ++i)
       for (const Segment& segment : manifest_.buckets[i].segments)
-        for (const Digest& id : segment.chunks)
-          tasks_.push_back({i, id, segment.bytes / segment.chunks.size()});
+        for (const Chunk& chunk : segment.chunks)
+          tasks_.push_back({i, &chunk, segment.bytes / segment.chunks.size()});
     const std::size_t first = std::min<std::size_t>(journal_.done, tasks_.size());
     const std::uint64_t maybe_begun = journal_.started;
     for (std::size_t i = first; i < tasks_.size(); ++i) total_ += tasks_[i].size;
@@ -242,20 +350,26 @@ class RestoreRun {
   Status save_journal() {
     if (!writable_) return {};
     while (journal_.done < tasks_.size() && tasks_[journal_.done].restored) ++journal_.done;
-    journal_.saved = info_.time + static_cast<WallTime>((environment_.elapsed() - began_) /
-                                                        std::chrono::microseconds(1));
-    return repository_.put(journal_object(), seal_journal(journal_, environment_));
+    journal_.saved = cluster_time();
+    Status saved = repository_.put(journal_object(), seal_journal(journal_, environment_));
+    if (saved || !is_unusable(saved.error())) return saved;
+    writable_ = false;
+    environment_.notify("warning: continuing without saving the progress: " +
+                        saved.error().message);
+    return {};
   }
 
   Status load_chunk(ChunkTask& task, bool repeated, const std::atomic<bool>& cancelled) {
     const std::string& bucket = manifest_.buckets[task.bucket].info.name;
-    const Result<std::string> records = repository_.read_chunk(task.id, key_);
-    if (!records && !is_damage(records.error())) return records.error();
-    if (!records) {
+    Result<Repository::ChainContent> chain = repository_.read_chain(*task.chunk, key_);
+    if (!chain && !is_damage(chain.error())) return chain.error();
+    if (!chain) {
       const std::lock_guard lock(mutex_);
-      report_.problems.push_back("bucket " + bucket + ": " + records.error().message);
+      report_.problems.push_back("bucket " + bucket + ": " + chain.error().message);
       return {};
     }
+    const Result<std::string> records = select_records(std::move(chain->records), options_.prefix);
+    if (!records) return cannot_restore(bucket, records.error());
     const Result<std::vector<std::string_view>> batches = split_batches(*records);
     if (!batches) return cannot_restore(bucket, batches.error());
     std::uint64_t keys = 0, expired = 0;
@@ -291,20 +405,42 @@ class RestoreRun {
     return std::uint64_t{batch.append ? 0U : 1U};
   }
 
+  /// Keys that this run has written are gone if their bucket or the cluster was replaced meanwhile.
+  Status check_target_unchanged() {
+    const Result<std::vector<BucketState>> states = targets(false);
+    if (!states) return states.error();
+    const Result<ClusterInfo> now = retried([&] { return cluster_.info(); });
+    if (!now) return now.error();
+    if (now->may_be(info_) && generations_of(*states) == journal_.generations) return {};
+    return Error{ErrorCode::stale_epoch,
+                 "a bucket was dropped or truncated, or the cluster was replaced, during the "
+                 "restore; repeat the command"};
+  }
+
+  /// Without the permission to delete it, the journal is replaced by one of no backup.
+  void discard_journal() {
+    if (writable_ && !repository_.remove(journal_object()))
+      static_cast<void>(repository_.put(journal_object(), seal_journal({}, environment_)));
+  }
+
   Status finish() {
+    if (Status unchanged = check_target_unchanged(); !unchanged) return unchanged;
     for (const BucketBackup& bucket : manifest_.buckets) {
       report_.buckets.push_back(bucket.info.name);
       const Result<FittedProperties> properties = fit_properties(bucket.info, info_.nodes);
       if (!properties) return properties.error();
-      if (properties->final == properties->loading || !report_.problems.empty()) continue;
+      if (properties->final == properties->loading || !report_.problems.empty() ||
+          !options_.prefix.empty())
+        continue;
       const Status set =
           retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
       if (!set) return cannot_restore(bucket.info.name, set.error());
     }
-    if (report_.resumed && options_.access)
-      if (Status set = retried([&] { return cluster_.import_access(manifest_.access); }); !set)
+    if (options_.access)
+      if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)
         return set;
-    return writable_ && report_.problems.empty() ? repository_.remove(journal_object()) : Status();
+    if (report_.problems.empty()) discard_journal();
+    return {};
   }
 
   Cluster& cluster_;
@@ -314,6 +450,7 @@ class RestoreRun {
   ClusterInfo info_;
   Duration began_{};
   bool writable_ = false;
+  AccessImport access_;
   Manifest manifest_;  // with the selected buckets only
   const MasterKey* key_ = nullptr;
   std::vector<std::string> emptied_;  // buckets whose keys this run has deleted

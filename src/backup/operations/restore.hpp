@@ -17,8 +17,10 @@ struct RestoreOptions {
   std::string rename{};                ///< The new name of the only bucket; may be empty.
   bool access = false;                 ///< Also restore users and roles.
   unsigned workers = 4;
-  /// Decides whether these non-empty buckets are replaced. Null: they are not.
+  /// Decides whether the selected keys of these buckets are replaced. Null: they are not.
   std::function<bool(const std::vector<std::string>&)> may_replace{};
+  /// Only the keys that begin with this. A bucket that exists keeps its other keys and properties.
+  std::string prefix{};
 };
 
 struct RestoreReport {
@@ -31,9 +33,10 @@ struct RestoreReport {
   std::vector<std::string> problems{};
 };
 
-/// Continues an interrupted restore of the same buckets into the same cluster, unless one of them
-/// was dropped or truncated since. Errors that leave the cluster unchanged: exists for non-empty
-/// buckets that may not be replaced; corruption if a backup that would replace some is damaged.
+/// Continues an interrupted restore of the same selection into the same cluster, if the buckets
+/// hold exactly what it wrote. One that replaced keys needs the permission again. Errors that leave
+/// the cluster unchanged: exists for non-empty buckets that may not be replaced; corruption if a
+/// backup that would replace some is damaged.
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options);
 

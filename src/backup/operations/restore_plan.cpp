@@ -52,6 +52,40 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
   return fitted;
 }
 
+BucketInfo with_default_replication(BucketInfo source, const BucketInfo& target) {
+  nlohmann::json properties = nlohmann::json::parse(source.properties, nullptr, false);
+  if (source.configured || !properties.is_object()) return source;
+  const nlohmann::json present = nlohmann::json::parse(target.properties, nullptr, false);
+  for (const char* const name : {"n", "r", "w", "pr", "pw"}) {
+    properties.erase(name);  // the cluster fills in its default
+    if (!target.configured && present.contains(name)) properties[name] = present.at(name);
+  }
+  source.properties = properties.dump();
+  return source;
+}
+
+Status check_same_type(const BucketInfo& source, const BucketInfo& target) {
+  const auto type_of = [](const BucketInfo& bucket) {
+    const nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
+    return properties.contains("conflict") ? properties.at("conflict").dump() : "";
+  };
+  if (type_of(source) == type_of(target)) return {};
+  return Error{ErrorCode::invalid_argument,
+               fmt::format("bucket {} has the type {}, but {} in the backup; nothing was changed. "
+                           "Restore it without --prefix, or under another name with --as",
+                           target.name, type_of(target), type_of(source))};
+}
+
+Result<std::string> select_records(std::string records, std::string_view prefix) {
+  if (prefix.empty()) return records;
+  std::string selected;
+  RecordIterator each(records);
+  while (each.next())
+    if (each.record().key.starts_with(prefix)) selected += each.encoded();
+  if (const Status status = each.status(); !status) return status.error();
+  return selected;
+}
+
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target) {
   const bool strong = source.strong || target.info.strong;
@@ -85,7 +119,9 @@ std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterI
   constexpr std::uint64_t margin = 1024, highest_with_margin = (std::uint64_t{1} << 20) - margin;
   const bool has_strong = std::ranges::any_of(
       manifest.buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });
-  const bool knows_eras = target.id == manifest.summary.cluster && target.era >= manifest.era;
+  ClusterInfo source{manifest.summary.cluster};
+  source.founding = manifest.summary.founding;
+  const bool knows_eras = target.may_be(source) && target.era >= manifest.era;
   if (manifest.era == 0 || knows_eras || (!has_strong && !whole)) return 0;
   return std::max(manifest.era, std::min(manifest.era + margin, highest_with_margin));
 }
@@ -116,13 +152,14 @@ bool is_recent(const RestoreJournal& journal, WallTime now) {
   return now < journal.saved + day;
 }
 
-std::string journal_name(std::uint64_t cluster, const std::vector<std::string>& names,
-                         const std::string& rename) {
+std::string journal_name(std::uint64_t identity, const std::vector<std::string>& names,
+                         const std::string& rename, const std::string& prefix) {
   std::string selection;
   put_sized(selection, rename);
   for (const std::string& name : std::set<std::string>(names.begin(), names.end()))
     put_sized(selection, name);
-  return fmt::format("restores/{:016x}-{:016x}", cluster, hash64(selection));
+  return fmt::format("restores/{:016x}-{:016x}", identity,
+                     hash64(selection + prefix, prefix.size()));
 }
 
 std::string seal_journal(const RestoreJournal& journal, Random& random) {
@@ -131,19 +168,24 @@ std::string seal_journal(const RestoreJournal& journal, Random& random) {
   for (const std::uint64_t number : {journal.saved, journal.done, journal.started})
     put_varint(open, number);
   for (const std::uint64_t generation : journal.generations) put_varint(open, generation);
-  return seal_object({ObjectKind::journal, open, {}}, nullptr, random);
+  return seal_object({ObjectKind::journal, open, journal.into_empty ? "e" : ""}, nullptr, random);
 }
 
 Result<RestoreJournal> open_journal(std::string_view object) {
+  constexpr std::size_t id_size_max = 255;
   const Result<Envelope> envelope = check_object(object, ObjectKind::journal);
   if (!envelope) return envelope.error();
+  const Result<std::string> flags = open_object(*envelope, nullptr, 1);
+  if (!flags) return flags.error();
   Reader reader(envelope->open);
   RestoreJournal journal;
-  journal.backup = reader.sized();
+  journal.into_empty = *flags == "e";
+  journal.backup = reader.bytes(reader.varint_up_to(id_size_max));
   for (std::uint64_t* const number : {&journal.saved, &journal.done, &journal.started})
     *number = reader.varint();
-  while (reader.ok() && !reader.rest().empty()) journal.generations.push_back(reader.varint());
-  if (!reader.ok()) return Error{ErrorCode::corruption, "it does not decode"};
+  while (reader.ok() && !reader.rest().empty() && journal.generations.size() < manifest_buckets_max)
+    journal.generations.push_back(reader.varint());
+  if (!reader.finished()) return Error{ErrorCode::corruption, "it does not decode"};
   return journal;
 }
 

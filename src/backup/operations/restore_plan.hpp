@@ -24,6 +24,17 @@ struct FittedProperties {
 /// Error corruption if the properties are not a JSON object.
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
 
+/// `source` as it is restored into `target`. A bucket that followed its cluster's defaults gets the
+/// replica count and the quorums of the target's defaults.
+BucketInfo with_default_replication(BucketInfo source, const BucketInfo& target);
+
+/// Whether keys of `source` can be restored among the other keys of `target`. Error
+/// invalid_argument if the buckets have different types.
+Status check_same_type(const BucketInfo& source, const BucketInfo& target);
+
+/// The records whose keys begin with `prefix`. Error corruption.
+Result<std::string> select_records(std::string records, std::string_view prefix);
+
 /// What makes a bucket of the cluster ready for the backup's keys.
 struct Preparation {
   bool truncate = false;
@@ -56,13 +67,15 @@ struct RestoreJournal {
   std::vector<std::uint64_t> generations{};  ///< Of the target buckets.
   std::uint64_t done = 0;                    ///< All chunks before this one are restored.
   std::uint64_t started = 0;                 ///< No chunk from this one on was begun.
+  bool into_empty = false;                   ///< The restore needed no permission to replace keys.
 };
 
 /// An abandoned restore must not turn a much later one into its continuation.
 bool is_recent(const RestoreJournal& journal, WallTime now);
 
-std::string journal_name(std::uint64_t cluster, const std::vector<std::string>& names,
-                         const std::string& rename);
+/// `identity` is ClusterInfo::identity().
+std::string journal_name(std::uint64_t identity, const std::vector<std::string>& names,
+                         const std::string& rename, const std::string& prefix);
 std::string seal_journal(const RestoreJournal& journal, Random& random);
 /// Errors: corruption, unsupported.
 Result<RestoreJournal> open_journal(std::string_view object);

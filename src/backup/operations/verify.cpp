@@ -10,33 +10,40 @@
 namespace ouro::backup {
 namespace {
 
-Status verify_chunk(Repository& repository, const Digest& id, const MasterKey* key) {
+Digest chain_id(const Chunk& chunk) {
+  std::string ids(view_of(chunk.id));
+  for (const Digest& patch : chunk.patches) ids += view_of(patch);
+  return sha256(ids);
+}
+
+Status verify_chunk(Repository& repository, const Chunk& chunk, const MasterKey* key) {
   if (repository.environment().interrupted()) return interruption();
-  const Result<std::string> records = repository.read_chunk(id, key);
-  if (!records) return records.error();
-  RecordIterator each(*records);
+  const Result<Repository::ChainContent> chain = repository.read_chain(chunk, key);
+  if (!chain) return chain.error();
+  RecordIterator each(chain->records);
   while (each.next()) continue;
   if (each.status()) return {};
-  return Error{ErrorCode::corruption, chunk_name(id) + " is damaged: its records do not decode"};
+  return Error{ErrorCode::corruption,
+               chunk_name(chunk.id) + " is damaged: its records do not decode"};
 }
 
 }  // namespace
 
 Result<std::vector<std::string>> ChunkVerifier::verify(const std::vector<BucketBackup>& buckets,
                                                        const MasterKey* key) {
-  std::vector<std::pair<Digest, std::uint64_t>> unknown;  // with their approximate sizes
+  std::vector<std::pair<const Chunk*, std::uint64_t>> unknown;  // with their approximate sizes
   std::uint64_t done = 0, total = 0;
   for (const BucketBackup& bucket : buckets)
     for (const Segment& segment : bucket.segments)
-      for (const Digest& id : segment.chunks)
-        if (!known_.contains(id))
-          total += unknown.emplace_back(id, segment.bytes / segment.chunks.size()).second;
+      for (const Chunk& chunk : segment.chunks)
+        if (!known_.contains(chain_id(chunk)))
+          total += unknown.emplace_back(&chunk, segment.bytes / segment.chunks.size()).second;
   std::mutex mutex;
   const Status read = run_parallel(unknown.size(), workers_, [&](std::size_t i, const auto&) {
-    Status intact = verify_chunk(repository_, unknown[i].first, key);
+    Status intact = verify_chunk(repository_, *unknown[i].first, key);
     if (!intact && !is_damage(intact.error())) return intact;
     const std::lock_guard lock(mutex);
-    known_[unknown[i].first] = intact ? "" : intact.error().message;
+    known_[chain_id(*unknown[i].first)] = intact ? "" : intact.error().message;
     repository_.environment().progress("verifying", done += unknown[i].second, total);
     return Status();
   });
@@ -44,9 +51,9 @@ Result<std::vector<std::string>> ChunkVerifier::verify(const std::vector<BucketB
   std::vector<std::string> problems;
   for (const BucketBackup& bucket : buckets)
     for (const Segment& segment : bucket.segments)
-      for (const Digest& id : segment.chunks)
-        if (!known_[id].empty())
-          problems.push_back("bucket " + bucket.info.name + ": " + known_[id]);
+      for (const Chunk& chunk : segment.chunks)
+        if (const std::string& damage = known_[chain_id(chunk)]; !damage.empty())
+          problems.push_back("bucket " + bucket.info.name + ": " + damage);
   return problems;
 }
 

@@ -10,7 +10,7 @@
 
 namespace ouro::backup {
 
-/// Verifies each chunk once, however many backups use it.
+/// Verifies each chunk with its patches once, however many backups use that chain.
 class ChunkVerifier {
  public:
   ChunkVerifier(Repository& repository, unsigned workers)
@@ -24,7 +24,7 @@ class ChunkVerifier {
  private:
   Repository& repository_;
   unsigned workers_;
-  std::map<Digest, std::string> known_;  // the damage; empty for an intact chunk
+  std::map<Digest, std::string> known_;  // the damage of each chain; empty if it is intact
 };
 
 struct VerifiedBackup {

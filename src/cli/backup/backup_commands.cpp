@@ -8,12 +8,14 @@
 #include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "kv/model/placed.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <map>
 #include <optional>
 
 #include <filesystem>
@@ -97,9 +99,12 @@ int run_backup_restore(BackupArguments& arguments) {
   return run_on_destination(
       arguments, [&](backup::Repository& repository, ProcessEnvironment& process) {
         options.may_replace = [&](const std::vector<std::string>& buckets) {
+          const std::string keys = options.prefix.empty()
+                                       ? "all keys"
+                                       : "the keys with the prefix " + escaped(options.prefix);
           return arguments.yes ||
                  (is_terminal(STDIN_FILENO) &&
-                  process.confirm(fmt::format("Delete all keys of {} and restore the backup's?",
+                  process.confirm(fmt::format("Delete {} of {} and restore the backup's?", keys,
                                               fmt::join(buckets, ", "))));
         };
         return backup::restore_backup(**cluster, repository, options);
@@ -170,6 +175,13 @@ void add_backup_restore(CLI::App& group, Chosen& chosen) {
       ->allow_extra_args(false);
   command.add_option("--as", options.rename, "Restore the bucket under this name")
       ->type_name("NAME");
+  command
+      .add_option("--prefix", options.prefix,
+                  "Restore and replace only the keys that begin with this")
+      ->type_name("PREFIX")
+      ->check([](const std::string& prefix) {
+        return std::string(prefix.empty() ? "must not be empty" : "");
+      });
   command.add_flag("--users", options.access,
                    "Also restore users and roles; tokens are never restored");
   command.add_flag("--yes", arguments->yes, "Replace the keys of buckets that are not empty");
@@ -219,10 +231,19 @@ void add_backup_prune(CLI::App& group, Chosen& chosen) {
   command
       .add_option("--keep", arguments->prune.keep,
                   "Number of complete backups to keep of each cluster")
-      ->check(CLI::Range(1, 1'000'000))
-      ->required();
+      ->check(CLI::Range(1, 1'000'000));
+  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  // The unit is required and case-sensitive: 7 is not seven seconds, and 6M is not six minutes.
+  command
+      .add_option("--keep-within", arguments->prune.keep_within_seconds,
+                  "Also keep the backups within this time of each cluster's newest: 36h, 30d")
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{36'500} * 86'400))
+      ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED, "TIME"));
   command.add_flag("--dry-run", arguments->prune.dry_run, "Show what would be deleted");
   on_chosen(command, chosen, [arguments] {
+    if (arguments->prune.keep == 0 && arguments->prune.keep_within_seconds == 0)
+      return print_backup_error(
+          {ErrorCode::invalid_argument, "--keep or --keep-within is required"});
     arguments->prune.workers = arguments->workers;
     return run_on_destination(*arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
       return backup::prune_backups(repository, arguments->prune);

@@ -17,15 +17,17 @@ namespace {
 
 Json summary_json(const backup::Summary& summary) {
   if (summary.started == 0) return Json{{"id", summary.id}};  // its manifest is unreadable
-  return Json{{"id", summary.id},
-              {"cluster", fmt::format("{:016x}", summary.cluster)},
-              {"started", rfc3339(summary.started)},
-              {"finished", rfc3339(summary.finished)},
-              {"buckets", summary.buckets},
-              {"keys", summary.keys},
-              {"bytes", summary.bytes},
-              {"encrypted", summary.key != no_master_key},
-              {"missed_nodes", summary.missed}};
+  Json json{{"id", summary.id},
+            {"cluster", fmt::format("{:016x}", summary.cluster)},
+            {"started", rfc3339(summary.started)},
+            {"finished", rfc3339(summary.finished)},
+            {"buckets", summary.buckets},
+            {"keys", summary.keys},
+            {"bytes", summary.bytes},
+            {"encrypted", summary.key != no_master_key},
+            {"missed_nodes", summary.missed}};
+  if (summary.founding != 0) json["founding"] = fmt::format("{:016x}", summary.founding);
+  return json;
 }
 
 void print_backup_json(const Json& document) {
@@ -70,13 +72,14 @@ int print_report(const backup::CreateReport& report, bool json) {
 int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
   Json backups = Json::array();
   std::vector<std::vector<std::string>> rows{
-      {"ID", "CLUSTER", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
+      {"ID", "CLUSTER", "FOUNDING", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
   for (const backup::CatalogEntry& entry : catalog) {
     const backup::Summary& summary = entry.summary;
     Json& item = backups.emplace_back(summary_json(summary));
     item.update(Json{{"complete", entry.complete()}, {"missing_chunks", entry.missing_chunks}});
     if (!entry.damage.empty()) item["problem"] = entry.damage;
     rows.push_back({summary.id, fmt::format("{:016x}", summary.cluster),
+                    summary.founding == 0 ? "-" : fmt::format("{:016x}", summary.founding),
                     std::to_string(summary.buckets), std::to_string(summary.keys),
                     size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
     if (!entry.damage.empty()) std::fill(rows.back().begin() + 1, rows.back().end() - 1, "?");
@@ -107,7 +110,7 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
   if (bad == 0) return done;
   std::fflush(stdout);
   say_error(with_noun(bad, "backup") + " failed verification",
-            "a new backup rewrites the damaged chunks whose keys have not changed");
+            "take a new backup, which does not depend on damaged chunks");
   return failed;
 }
 

@@ -1,0 +1,123 @@
+#include "backup/operations/restore_target.hpp"
+
+#include "backup/operations/restore_plan.hpp"
+#include "base/hash.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace ouro::backup {
+namespace {
+
+constexpr std::size_t values_in_progress_max = 4'000'000;
+
+/// A hash of each value that outlives `horizon`, with its key. It omits the expiry time, which a
+/// strong bucket rounds.
+std::vector<std::uint64_t> fingerprints(std::string_view records, WallTime horizon) {
+  std::vector<std::uint64_t> hashes;
+  for (RecordIterator each(records); each.next();) {
+    for (const RecordValue& value : each.record().values) {
+      if (value.expires != 0 && value.expires <= horizon) continue;
+      std::uint64_t hash = hash64(each.record().key);
+      for (const std::string_view part : {value.content_type, value.meta, value.bytes})
+        hash = hash64(part, hash);
+      hashes.push_back(hash);
+    }
+  }
+  return hashes;
+}
+
+/// When the comparison of a bucket has ended, if it takes a minute and then runs at 5 MB/s.
+WallTime comparison_horizon(const BucketBackup& bucket, WallTime now) {
+  constexpr WallTime minute = 60'000'000;
+  constexpr std::uint64_t bytes_per_microsecond = 5;
+  WallTime horizon = now + minute;
+  for (const Segment& segment : bucket.segments) horizon += segment.bytes / bytes_per_microsecond;
+  return horizon;
+}
+
+}  // namespace
+
+Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& visit) {
+  Environment& environment = repository_.environment();
+  PageRequest request{bucket_.name, bucket_.generation};
+  do {
+    if (environment.interrupted()) return interruption();
+    Result<RecordPage> page = with_retries(environment, [&] { return cluster_.read(request); });
+    if (!page) return page.error();
+    request.cursor = page->cursor;
+    const Result<std::string> records = select_records(std::move(page->records), prefix_);
+    if (!records) return records.error();
+    if (records->empty()) continue;
+    const Result<bool> more = visit(*records);
+    if (!more) return more.error();
+    if (!*more) break;
+  } while (!request.cursor.empty());
+  return {};
+}
+
+Result<bool> RestoreTarget::has_keys() {
+  bool found = false;
+  const Status scanned = scan([&found](std::string_view) -> Result<bool> {
+    found = true;
+    return false;
+  });
+  if (!scanned) return scanned.error();
+  return found;
+}
+
+Status RestoreTarget::remove_keys() {
+  return scan([this](std::string_view records) -> Result<bool> {
+    std::string keys;
+    for (RecordIterator each(records); each.next();)
+      append_record(keys, {each.record().key, {RecordValue()}});
+    const Result<std::vector<std::string_view>> batches = split_batches(keys);
+    if (!batches) return batches.error();
+    for (const std::string_view part : *batches) {
+      RecordBatch batch{bucket_.name, bucket_.generation, part};
+      batch.remove = true;
+      const Result<std::uint64_t> removed =
+          with_retries(repository_.environment(), [&] { return cluster_.write(batch); });
+      if (!removed) return removed.error();
+    }
+    return true;
+  });
+}
+
+// The two clusters order their keys differently, so the values are compared by a sum of hashes.
+Result<bool> RestoreTarget::matches(const BucketBackup& source, const MasterKey* key,
+                                    BucketProgress progress, WallTime now) {
+  // Nothing can have been restored into a bucket that was not begun, so every value counts.
+  const WallTime horizon = progress.started == 0 ? 0 : comparison_horizon(source, now);
+  std::uint64_t difference = 0;
+  std::vector<std::uint64_t> in_progress;  // each may or may not have been written
+  std::size_t index = 0;
+  for (const Segment& segment : source.segments) {
+    for (const Chunk& chunk : segment.chunks) {
+      if (index >= std::max(progress.done, progress.started)) break;
+      if (repository_.environment().interrupted()) return interruption();
+      const bool done = index++ < progress.done;
+      Result<Repository::ChainContent> chain = repository_.read_chain(chunk, key);
+      if (!chain && !is_damage(chain.error())) return chain.error();
+      if (!chain && done) return false;
+      if (!chain) continue;
+      const Result<std::string> records = select_records(std::move(chain->records), prefix_);
+      if (!records) return records.error();
+      for (const std::uint64_t hash : fingerprints(*records, horizon)) {
+        if (done) difference += hash;
+        if (!done) in_progress.push_back(hash);
+      }
+      if (in_progress.size() > values_in_progress_max) return false;
+    }
+  }
+  std::ranges::sort(in_progress);
+  const Status scanned = scan([&](std::string_view records) -> Result<bool> {
+    for (const std::uint64_t hash : fingerprints(records, horizon))
+      if (!std::ranges::binary_search(in_progress, hash)) difference -= hash;
+    return true;
+  });
+  if (!scanned) return scanned.error();
+  return difference == 0;
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,48 @@
+// Reads and deletes the keys that a bucket of the cluster has before or during a restore.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/repository.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace ouro::backup {
+
+/// How far an interrupted restore got in the chunks of one bucket.
+struct BucketProgress {
+  std::size_t done = 0;     ///< The chunks before this one were restored.
+  std::size_t started = 0;  ///< No chunk from this one on was begun.
+};
+
+/// The keys with a prefix, which may be empty, in one generation of a bucket. Each function reads
+/// the bucket one page at a time. For one thread; borrows its arguments.
+class RestoreTarget {
+ public:
+  RestoreTarget(Cluster& cluster, Repository& repository, const BucketInfo& bucket,
+                std::string_view prefix)
+      : cluster_(cluster), repository_(repository), bucket_(bucket), prefix_(prefix) {}
+
+  Result<bool> has_keys();
+  Status remove_keys();
+
+  /// Whether the keys are what the interrupted restore of `source` left, so that continuing it
+  /// neither overwrites nor misses anything. Values that may expire during the comparison are left
+  /// out. False also if more than 4 million values were in progress. `now` is the cluster's time.
+  Result<bool> matches(const BucketBackup& source, const MasterKey* key, BucketProgress progress,
+                       WallTime now);
+
+ private:
+  /// Visits the records of each page that has any, until `visit` returns false or an error.
+  Status scan(const std::function<Result<bool>(std::string_view)>& visit);
+
+  Cluster& cluster_;
+  Repository& repository_;
+  const BucketInfo& bucket_;
+  std::string_view prefix_;
+};
+
+}  // namespace ouro::backup

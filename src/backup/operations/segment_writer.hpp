@@ -1,0 +1,56 @@
+// Stores the records of one segment, as patches against an earlier backup where that pays.
+#pragma once
+
+#include "backup/format/chunker.hpp"
+#include "backup/repository.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+namespace ouro::backup {
+
+struct WrittenSegment {
+  Segment segment{};
+  std::uint64_t chunks_written = 0;  ///< Patches included.
+  std::uint64_t chunks_reused = 0;
+  std::uint64_t bytes_written = 0;
+};
+
+/// Cuts the records where the earlier backup's chunks begin, which it recognizes by their anchors,
+/// and compares each part with that chunk. A wrong or missed match costs only space. It holds one
+/// chunk of each backup in memory, and depends only on objects that it has read and verified.
+/// For one thread; borrows its arguments.
+class SegmentWriter {
+ public:
+  /// `earlier` is the same range in a backup with the repository's active key, or null.
+  SegmentWriter(Repository& repository, ChunkSizes sizes, TokenRange range, const Segment* earlier);
+
+  /// Appends a sequence of records.
+  Status add(std::string_view records);
+  Result<WrittenSegment> finish();
+
+  /// Of the records that were added.
+  std::uint64_t bytes() const { return written_.segment.bytes; }
+
+ private:
+  /// Stores the pending records, and goes on to collect those of `next`, which may be null.
+  Status settle(const Chunk* next);
+  /// False if the records must be stored in full.
+  Result<bool> store_changes(const Chunk& earlier, std::string_view records);
+  Status store_in_full(std::string_view records);
+  Status flush_chunker();
+  Result<Digest> store(std::string_view content);
+
+  Repository& repository_;
+  const ChunkSizes sizes_;
+  std::unordered_map<std::uint64_t, const Chunk*> anchors_;
+  const Chunk* match_ = nullptr;  // the earlier chunk that corresponds to pending_
+  std::string pending_;
+  Chunker chunker_;  // records before pending_ that are stored in full
+  WrittenSegment written_;
+};
+
+}  // namespace ouro::backup

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 
 OURO = os.environ.get("OURO_BINARY", "build/ouro")
 BATCH = 1000
@@ -90,7 +91,7 @@ def measure(port: int, keys: int, value_size: int, folder: pathlib.Path) -> bool
     return met
 
 
-def run(keys: int, value_size: int, port: int) -> bool:
+def run(measurement: Callable[[int, int, int, pathlib.Path], bool], keys: int, value_size: int, port: int) -> bool:
     with tempfile.TemporaryDirectory(prefix="ouro-bench-") as name:
         folder = pathlib.Path(name)
         with subprocess.Popen([OURO, "demo", "--nodes", "3", "--dir", str(folder / "demo"), "--json", "--http-port",
@@ -98,7 +99,7 @@ def run(keys: int, value_size: int, port: int) -> bool:
             try:
                 if demo.stdout is None or not any(b'"ready":true' in line for line in demo.stdout):
                     sys.exit("the cluster did not start")
-                return measure(port, keys, value_size, folder)
+                return measurement(port, keys, value_size, folder)
             finally:
                 demo.send_signal(signal.SIGINT)
 
@@ -109,7 +110,7 @@ def main() -> int:
     parser.add_argument("--value-size", type=int, default=200)
     parser.add_argument("--port", type=int, default=27070, help="the first HTTP port; peer ports are 10 higher")
     arguments = parser.parse_args()
-    results = [run(keys, arguments.value_size, arguments.port) for keys in arguments.keys]
+    results = [run(measure, keys, arguments.value_size, arguments.port) for keys in arguments.keys]
     return 0 if all(results) else 1
 
 

@@ -1,7 +1,10 @@
 #include "net/http/http_client.hpp"
 
 #include <curl/curl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -21,6 +24,9 @@ struct Transfer {
   bool head_complete = false;
   bool too_large = false;
   bool sent = false;  ///< From here on the server may have received the request.
+  bool stalled = false;
+  std::uint64_t progress = 0;  ///< Grows with each byte that is sent or received.
+  std::chrono::steady_clock::time_point progressed = std::chrono::steady_clock::now();
 };
 
 // The installed client library has this file but not the server's parser, so it checks by itself.
@@ -79,6 +85,25 @@ int on_connected(void* state, char*, char*, int, int) {
   Transfer& transfer = *static_cast<Transfer*>(state);
   const bool again = std::exchange(transfer.sent, true);
   return again && !is_read(transfer.request) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+}
+
+/// Aborts a transfer that has stalled. libcurl's own low-speed limit averages over several seconds,
+/// so it would not fire at the stated time.
+int on_progress(void* state, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  const auto now = std::chrono::steady_clock::now();
+  const std::uint64_t progress = static_cast<std::uint64_t>(received + sent) + transfer.head_size;
+  if (std::exchange(transfer.progress, progress) != progress) transfer.progressed = now;
+  transfer.stalled = now - transfer.progressed >= transfer.request.stall_timeout;
+  return transfer.stalled ? 1 : 0;
+}
+
+/// libcurl counts a byte as sent when the kernel takes it. Without this limit the kernel takes
+/// megabytes at once, and a slow upload looks stalled while they drain.
+int limit_unsent_bytes(void*, curl_socket_t socket, curlsocktype) {
+  constexpr int unsent_max = 32 << 10;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof unsent_max);
+  return CURL_SOCKOPT_OK;
 }
 
 std::string bracketed(const std::string& host) {
@@ -162,7 +187,12 @@ Error failure_of(const Transfer& transfer, CURLcode code, const std::string& det
   if (transfer.head_size == 0 && is_certificate_alert(detail))
     return failure(request, ErrorCode::untrusted,
                    "the server does not accept the client certificate: " + detail);
-  if (!transfer.sent) return failure_before_sending(request, code, detail);
+  if (!transfer.sent)
+    return failure_before_sending(request, transfer.stalled ? CURLE_OPERATION_TIMEDOUT : code,
+                                  detail);
+  if (transfer.stalled)
+    return failure(request, ErrorCode::timeout,
+                   "no progress for " + std::to_string(request.stall_timeout.count()) + " ms");
   if (transfer.too_large || code == CURLE_FILESIZE_EXCEEDED)
     return failure(request, ErrorCode::unsupported, "the response is too large");
   if (code == CURLE_OPERATION_TIMEDOUT)
@@ -266,6 +296,11 @@ class HttpClient::Impl {
     set(CURLOPT_WRITEDATA, &transfer);
     set(CURLOPT_PREREQFUNCTION, on_connected);
     set(CURLOPT_PREREQDATA, &transfer);
+    if (transfer.request.stall_timeout.count() <= 0) return;
+    set(CURLOPT_NOPROGRESS, 0L);
+    set(CURLOPT_XFERINFOFUNCTION, on_progress);
+    set(CURLOPT_XFERINFODATA, &transfer);
+    set(CURLOPT_SOCKOPTFUNCTION, limit_unsent_bytes);
   }
 
   void set_tls(const HttpClientTls& tls) {

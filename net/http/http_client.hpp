@@ -35,6 +35,8 @@ struct HttpClientRequest {
   std::chrono::milliseconds timeout = std::chrono::seconds(30);  ///< From connect to last byte.
   std::optional<HttpClientTls> tls{};                            ///< Absent: plain HTTP.
   std::uint64_t response_body_max = http_response_body_max;
+  /// How long no byte may be sent or received, checked about once a second. Zero: no such limit.
+  std::chrono::milliseconds stall_timeout{};
 };
 
 struct HttpClientResponse {

@@ -3,7 +3,7 @@ net_units = {
     'io_loop.cpp',
     'io_world.cpp',
     'disk/mapped_tail.cpp',
-    'disk/posix_file.cpp',
+    'disk/network_share.cpp', 'disk/posix_file.cpp',
     'disk/posix_file_system.cpp',
     'os/fault_guard.cpp',
     'os/file_limit.cpp',

@@ -1,6 +1,7 @@
 #include "backup/store/directory_store.hpp"
 
 #include "backup/format/envelope.hpp"
+#include "net/disk/network_share.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/system_random.hpp"
 
@@ -20,22 +21,6 @@ namespace fs = std::filesystem;
 Error listing_error(const fs::path& path, std::error_code error) {
   const ErrorCode code = error == std::errc::permission_denied ? ErrorCode::denied : ErrorCode::io;
   return {code, "cannot list " + path.string() + ": " + error.message()};
-}
-
-/// Creates a directory and its parents, and makes their names durable.
-Status ensure_directory(FileSystem& files, const std::string& path) {
-  if (files.exists(path)) return {};
-  const std::string parent = directory_of(path);
-  Status status = parent != path ? ensure_directory(files, parent) : Status();
-  if (status) status = files.create_directory(path);
-  return status ? files.sync_directory(parent) : status;
-}
-
-Status write_synced(FileSystem& files, const std::string& path, std::string_view bytes) {
-  const Result<std::unique_ptr<WritableFile>> file = files.create(path);
-  if (!file) return file.error();
-  const Status written = (*file)->append(bytes);
-  return written ? (*file)->sync() : written;
 }
 
 /// Adds the files of one directory, and returns the names of its subdirectories in order.
@@ -81,10 +66,10 @@ Status DirectoryStore::put(const std::string& name, const std::string& bytes) {
   // Two runs can write the same object at once.
   const std::string partial =
       fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());
-  Status status = ensure_directory(files, directory_of(path));
-  if (status) status = write_synced(files, partial, bytes);
+  Status status = net::create_directories_without_chmod(directory_of(path));
+  if (status) status = net::write_file_without_chmod(partial, bytes);
   if (status) status = files.rename(partial, path);
-  if (status) return files.sync_directory(directory_of(path));
+  if (status) return net::sync_directory_if_supported(directory_of(path));
   static_cast<void>(files.remove(partial));  // prune deletes it otherwise
   return status;
 }
@@ -95,7 +80,7 @@ Status DirectoryStore::remove(const std::string& name) {
   const Status removed = files.remove(path);
   if (!removed) return removed.error().code == ErrorCode::not_found ? Status() : removed;
   // After a power loss, a manifest must not return without its chunks.
-  return files.sync_directory(directory_of(path));
+  return net::sync_directory_if_supported(directory_of(path));
 }
 
 // The first page has the folder's own files, and each further page one subdirectory.

@@ -47,6 +47,7 @@ nav:
       - operating/recovery.md
       - operating/clocks.md
       - operating/backup.md
+      - operating/s3.md
       - operating/monitoring.md
       - operating/runbook.md
       - operating/metrics.md

@@ -1,6 +1,8 @@
 backup = declare_dependency(
   link_with: static_library('backup', 'format/digest.cpp', 'format/envelope.cpp', 'format/manifest.cpp',
     'store/directory_store.cpp', 'store/s3_location.cpp', 'store/s3_store.cpp', 'store/s3_xml.cpp', 'store/sigv4.cpp',
+    'store/aws_config.cpp', 'store/aws_profile.cpp', 'store/credential_cache.cpp', 'store/credential_source.cpp',
+    'store/directory_name.cpp', 'store/s3_failure.cpp',
     'destination_lock.cpp', 'repository.cpp', 'operations/catalog.cpp', 'operations/create.cpp',
     'operations/parallel.cpp', 'operations/prune.cpp', 'operations/restore.cpp', 'operations/verify.cpp',
     'http_cluster.cpp', 'operations/restore_plan.cpp', 'format/patch.cpp', 'operations/restore_access.cpp',

@@ -150,11 +150,11 @@ std::string redacted_command(std::string_view command) {
 }
 
 Result<std::string> run_secret_command(std::string_view command, std::chrono::milliseconds timeout,
-                                       std::size_t size_max) {
+                                       std::size_t size_max, std::string_view what) {
   Result<std::string> output = output_of_command(command, timeout, size_max);
   if (output) return output;
   return Error{output.error().code,
-               "key command " + redacted_command(command) + " " + output.error().message};
+               std::string(what) + " " + redacted_command(command) + " " + output.error().message};
 }
 
 }  // namespace ouro::cli

@@ -19,8 +19,9 @@ Result<std::vector<std::string>> split_command(std::string_view command);
 std::string redacted_command(std::string_view command);
 
 /// Runs `command` without a shell and returns its standard output. Its standard input and error are
-/// /dev/null. After `timeout` or more than `size_max` bytes, its process group is killed.
+/// /dev/null. After `timeout` or more than `size_max` bytes, its process group is killed. `what`
+/// names the command in errors.
 Result<std::string> run_secret_command(std::string_view command, std::chrono::milliseconds timeout,
-                                       std::size_t size_max);
+                                       std::size_t size_max, std::string_view what = "key command");
 
 }  // namespace ouro::cli

@@ -1,3 +1,5 @@
+#include "backup/store/directory_name.hpp"
+#include "backup/store/s3_failure.hpp"
 #include "backup/store/s3_location.hpp"
 #include "backup/store/s3_xml.hpp"
 #include "tests/support/catch.hpp"
@@ -59,13 +61,104 @@ TEST_CASE("a prefix ends with a slash, so that prod never covers prod2") {
   CHECK(!parse_s3_location("s3://b", {"minio:9000"}));
 }
 
-TEST_CASE("credentials come from one profile of the file") {
-  const std::string file =
-      "[default]\r\naws_access_key_id = a\r\naws_secret_access_key = "
-      "b=\r\n[other]\naws_access_key_id=c\n";
-  CHECK(parse_s3_credentials(file, "default")->access_key == "a");
-  CHECK(parse_s3_credentials(file, "default")->secret_key == "b=");
-  CHECK(!parse_s3_credentials(file, "other"));
+/// The host and the path of the bucket, or "rejected".
+std::string address_of(const char* url, const S3Settings& settings) {
+  const Result<S3Location> location = parse_s3_location(url, settings);
+  return location ? net::host_field(location->origin) + location->bucket_path : "rejected";
+}
+
+TEST_CASE("Amazon S3 is virtual-hosted if the bucket's name fits its certificate") {
+  CHECK(address_of("s3://a-b", {.region = "eu-west-1"}) == "a-b.s3.eu-west-1.amazonaws.com");
+  CHECK(address_of("s3://a.b", {}) == "s3.us-east-1.amazonaws.com/a.b");
+  CHECK(address_of("s3://Old", {}) == "s3.us-east-1.amazonaws.com/Old");
+  CHECK(address_of("s3://b", {.addressing = "path"}) == "s3.us-east-1.amazonaws.com/b");
+  CHECK(address_of("s3://b", {.region = "cn-north-1"}) == "b.s3.cn-north-1.amazonaws.com.cn");
+  CHECK(address_of("s3://b", {.region = "example.com/"}) == "rejected");
+}
+
+TEST_CASE("an endpoint may have a path, and is virtual-hosted only on request") {
+  CHECK(address_of("s3://b", {"https://host/s3:v1/a%20b/"}) == "host/s3:v1/a b/b");
+  CHECK(address_of("s3://b", {.endpoint = "https://host:9000/s3", .addressing = "virtual"}) ==
+        "b.host:9000/s3");
+  CHECK(address_of("s3://b", {.endpoint = "http://127.0.0.1", .addressing = "virtual"}) ==
+        "rejected");
+  CHECK(address_of("s3://b", {.addressing = "host"}) == "rejected");
+  for (const char* const wrong : {"https://host/a?b", "https://host/a/../b", "https://id:key@host/",
+                                  "https://host/%zz", "ftp://host/", "https:///path"})
+    CHECK(address_of("s3://b", {wrong}) == "rejected");
+}
+
+TEST_CASE("a time of AWS may have a fraction and an offset") {
+  for (const char* const text : {"1970-01-01T01:00:00Z", "1970-01-01T01:00:00.123456+00:00",
+                                 "1970-01-01T03:30:00+02:30", "1970-01-01T01:00:00"})
+    CHECK(parse_aws_time(text) == 3'600'000'000);
+  CHECK(parse_aws_time("tomorrow") == 0);
+}
+
+S3Failure failure_for(const char* method, unsigned status, const std::string& code,
+                      const std::string& rest = "") {
+  net::HttpClientRequest request;
+  request.method = method;
+  request.fields = {{"x-amz-security-token", std::string(400, 't')}};
+  return diagnose_s3_failure(request, "us-east-1",
+                             {status, {}, "<Error><Code>" + code + "</Code>" + rest + "</Error>"});
+}
+
+TEST_CASE("an archived or retained object fails for good, and the message says why") {
+  const auto is_denied = [](const S3Failure& failure, const char* word) {
+    return failure.error.code == ErrorCode::denied && !failure.stale_credentials &&
+           failure.error.message.find(word) != std::string::npos;
+  };
+  CHECK(is_denied(failure_for("GET", 403, "InvalidObjectState"), "archived"));
+  CHECK(is_denied(failure_for("DELETE", 403, "AccessDenied"), "s3:DeleteObject"));
+  CHECK(is_denied(failure_for("DELETE", 409, "ObjectLockedByBucketPolicy"), "Object Lock"));
+  CHECK(is_denied(failure_for("DELETE", 400, "InvalidRequest", "<Message>WORM protected</Message>"),
+                  "Object Lock"));
+}
+
+TEST_CASE("an upload that was damaged in transit can be repeated") {
+  CHECK(failure_for("PUT", 400, "BadDigest").error.code == ErrorCode::busy);
+  CHECK(failure_for("PUT", 400, "InvalidRequest").error.code == ErrorCode::io);
+}
+
+TEST_CASE("only a plain name is taken as the bucket's region") {
+  CHECK(failure_for("GET", 400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>")
+            .region == "eu-west-1");
+  CHECK(
+      failure_for("GET", 301, "PermanentRedirect", "<Region>example.com/</Region>").region.empty());
+  CHECK(failure_for("GET", 403, "AccessDenied", "<Region>eu-west-1</Region>").region.empty());
+}
+
+TEST_CASE("a session token that the server quotes is hidden, however long it is") {
+  const S3Failure failure = failure_for("GET", 400, "ExpiredToken",
+                                        "<Message>bad " + std::string(400, 't') + "</Message>");
+  CHECK(failure.stale_credentials);
+  CHECK(failure.error.message.ends_with("ExpiredToken: bad [hidden]"));
+}
+
+TEST_CASE("a mistyped remote destination is not taken for a directory") {
+  for (const char* const text :
+       {"s3:b/p", "s3:/b/p", "S3:b", "s3//b", "s3;//b", "s3:\\\\b", " s3:b", "s3a:b", "gs:b",
+        "S3://b", "https:/host/b", "arn:aws:s3:::b", "b.s3.amazonaws.com/p", "sftp:user@host:/p",
+        ""}) {
+    CAPTURE(text);
+    CHECK(!check_directory_name({text, true}));
+  }
+  for (const char* const text : {"host:/p", "user@host:p", "remote:"}) {
+    CAPTURE(text);
+    CHECK(!check_directory_name({text, false}));
+    CHECK(check_directory_name({text, true}).has_value());
+  }
+  for (const char* const text : {"s3", "s3/prod", "./s3:b", "/mnt/s3:b", "daily-12:30", "a/b:c"}) {
+    CAPTURE(text);
+    CHECK(check_directory_name({text}).has_value());
+  }
+}
+
+TEST_CASE("S3 flags do not go with a new relative directory") {
+  CHECK(!check_directory_name({"bucket/prefix", false, true}));
+  CHECK(check_directory_name({"backups", true, true}).has_value());
+  CHECK(check_directory_name({"/mnt/backups", false, true}).has_value());
 }
 
 }  // namespace

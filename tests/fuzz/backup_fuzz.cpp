@@ -82,7 +82,8 @@ void try_records(std::string_view input) {
 
 /// Prune trusts a listing, so one that is cut short must never pass for a complete one.
 void try_s3_response(std::string_view input) {
-  static_cast<void>(parse_s3_error(input));
+  static_cast<void>(parse_s3_error(input, "e"));
+  static_cast<void>(parse_sts_credentials(input));
   const Result<ObjectListing> listing = parse_s3_listing(input);
   if (!listing) return;
   for (const StoredObject& object : listing->objects)

@@ -9,6 +9,12 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+# Backup destinations: S3 and STS as mocks on loopback, and directories.
+foreach name : ['backup_destination', 's3_mock']
+  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
+    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+endforeach
+
 # Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])

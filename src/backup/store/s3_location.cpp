@@ -1,6 +1,8 @@
 #include "backup/store/s3_location.hpp"
 
+#include "backup/store/trimming.hpp"
 #include "client/endpoint.hpp"
+#include "runtime/url.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -19,76 +21,89 @@ bool is_plain_name(std::string_view name, std::string_view punctuation) {
   });
 }
 
-std::string_view stripped(std::string_view text, std::string_view characters) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(characters)));
-  return text.substr(0, text.find_last_not_of(characters) + 1);
+/// Whether a path without outer slashes has a segment that a server or proxy may normalize away.
+bool has_ambiguous_segment(std::string_view path) {
+  const std::string enclosed = "/" + std::string(path) + "/";
+  return !path.empty() && (enclosed.find("//") != path.npos || enclosed.find("/./") != path.npos ||
+                           enclosed.find("/../") != path.npos);
 }
 
-Result<net::HttpClientRequest> parse_s3_endpoint(std::string_view url, const std::string& ca_file) {
-  const auto nodes = client::parse_endpoints(url);
-  if (!nodes || nodes->size() != 1 || url.find("://") == url.npos)
-    return bad_location("the S3 endpoint must be https://HOST[:PORT] or http://HOST[:PORT]");
-  const client::Endpoint& node = nodes->front();
-  const bool has_port =
-      url.find(':', url.find(node.host, url.find("://")) + node.host.size()) != url.npos;
-  const std::uint16_t usual_port = node.tls ? 443 : 80;
-  net::HttpClientRequest origin;
-  origin.host = node.host;
-  origin.port = has_port ? node.port : usual_port;
-  if (node.tls) origin.tls = net::HttpClientTls{ca_file};
-  return origin;
+bool fits_host_name(std::string_view bucket) {
+  return bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") == bucket.npos;
+}
+
+bool is_ip_address(std::string_view host) {
+  return host.find(':') != host.npos || host.find_first_not_of("0123456789.") == host.npos;
 }
 
 }  // namespace
+
+std::string amazon_domain(std::string_view region) {
+  return region.starts_with("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
+}
+
+bool is_region_name(std::string_view text) { return text.size() < 64 && is_plain_name(text, "-_"); }
+
+Result<ServiceEndpoint> parse_service_endpoint(std::string_view url, const std::string& ca_file,
+                                               std::string_view service) {
+  Error malformed =
+      bad_location("the " + std::string(service) +
+                   " endpoint must be https://HOST[:PORT][/PATH] or http://HOST[:PORT][/PATH]");
+  const std::size_t scheme_end = url.find("://");
+  if (scheme_end == url.npos || url.find_first_of("?#@") != url.npos) return malformed;
+  const std::string_view authority = url.substr(0, url.find('/', scheme_end + 3));
+  const auto nodes = client::parse_endpoints(authority);
+  const Result<std::string> path = percent_decode(without_outer(url.substr(authority.size()), "/"));
+  if (!nodes || nodes->size() != 1 || !path || has_ambiguous_segment(*path)) return malformed;
+  const client::Endpoint& node = nodes->front();
+  const bool has_port =
+      authority.find(':', authority.find(node.host, scheme_end) + node.host.size()) != url.npos;
+  const std::uint16_t usual_port = node.tls ? 443 : 80;
+  ServiceEndpoint endpoint;
+  endpoint.origin.host = node.host;
+  endpoint.origin.port = has_port ? node.port : usual_port;
+  if (node.tls) endpoint.origin.tls = net::HttpClientTls{ca_file};
+  if (!path->empty()) endpoint.path = "/" + *path;
+  return endpoint;
+}
 
 Result<S3Location> parse_s3_location(std::string_view url, const S3Settings& settings) {
   url.remove_prefix(std::string_view("s3://").size());
   const std::string bucket(url.substr(0, url.find('/')));
   if (!is_plain_name(bucket, ".-_") || bucket.starts_with('.'))
     return bad_location("the destination must be s3://BUCKET[/PREFIX], without credentials");
-  if (!is_plain_name(settings.region, "-_"))
+  if (!is_region_name(settings.region))
     return bad_location("the S3 region must be a name such as eu-west-1");
+  const std::string& style = settings.addressing;
+  if (style != "auto" && style != "path" && style != "virtual")
+    return bad_location("the S3 addressing style must be auto, path or virtual");
   S3Location location;
   location.region = settings.region;
-  location.prefix = stripped(url.substr(bucket.size()), "/");
+  location.prefix = without_outer(url.substr(bucket.size()), "/");
+  if (has_ambiguous_segment(location.prefix))
+    return bad_location(R"(the S3 prefix cannot have an empty, "." or ".." segment)");
   if (!location.prefix.empty()) location.prefix += '/';
-  for (const char* const segment : {"//", "/./", "/../"})
-    if (("/" + location.prefix).find(segment) != std::string::npos)
-      return bad_location(R"(the S3 prefix cannot have an empty, "." or ".." segment)");
-  // Amazon's certificates do not cover host names of buckets with dots.
-  const bool in_host = settings.endpoint.empty() && is_plain_name(bucket, "-");
-  if (!in_host) location.bucket_path = "/" + bucket;
-  const std::string amazon =
-      "https://" + (in_host ? bucket + "." : "") + "s3." + settings.region + ".amazonaws.com";
-  Result<net::HttpClientRequest> origin =
-      parse_s3_endpoint(settings.endpoint.empty() ? amazon : settings.endpoint, settings.ca_file);
-  if (!origin) return origin.error();
-  location.origin = *std::move(origin);
-  return location;
-}
 
-Result<S3Credentials> parse_s3_credentials(std::string_view file, const std::string& profile) {
-  constexpr std::string_view blanks = " \t\r";
-  S3Credentials credentials;
-  bool selected = false;
-  while (!file.empty()) {
-    const std::size_t end = std::min(file.find('\n'), file.size());
-    const std::string_view line = stripped(file.substr(0, end), blanks);
-    file.remove_prefix(std::min(end + 1, file.size()));
-    if (line.starts_with('[')) selected = stripped(line, "[] \t") == profile;
-    const std::size_t equals = line.find('=');
-    if (!selected || equals == line.npos) continue;
-    const std::string_view name = stripped(line.substr(0, equals), blanks);
-    const std::string_view value = stripped(line.substr(equals + 1), blanks);
-    if (name == "aws_access_key_id") credentials.access_key = value;
-    if (name == "aws_secret_access_key") credentials.secret_key = value;
-    if (name == "aws_session_token") credentials.session_token = value;
-  }
-  if (credentials.access_key.empty() || credentials.secret_key.empty())
+  const std::string amazon = "https://s3." + settings.region + "." + amazon_domain(settings.region);
+  const Result<ServiceEndpoint> endpoint = parse_service_endpoint(
+      settings.endpoint.empty() ? amazon : settings.endpoint, settings.ca_file, "S3");
+  if (!endpoint) return endpoint.error();
+  location.origin = endpoint->origin;
+  const bool can_be_virtual = fits_host_name(bucket) && !is_ip_address(location.origin.host);
+  if (style == "virtual" && !can_be_virtual)
     return bad_location(
-        "the S3 credentials file needs aws_access_key_id and aws_secret_access_key under [" +
-        profile + "]");
-  return credentials;
+        "virtual-hosted addressing needs an endpoint with a host name, and a bucket name without "
+        "capitals and underscores; pass --s3-addressing path");
+  // Amazon's certificates do not cover host names of buckets with dots.
+  location.virtual_hosted =
+      style == "virtual" || (style == "auto" && settings.endpoint.empty() && can_be_virtual &&
+                             bucket.find('.') == bucket.npos);
+  location.bucket_path = endpoint->path;
+  if (location.virtual_hosted)
+    location.origin.host.insert(0, bucket + ".");
+  else
+    location.bucket_path += "/" + bucket;
+  return location;
 }
 
 }  // namespace ouro::backup

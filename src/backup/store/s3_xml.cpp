@@ -1,7 +1,10 @@
 #include "backup/store/s3_xml.hpp"
 
+#include "backup/store/trimming.hpp"
+
 #include <expat.h>
 
+#include <cstring>
 #include <ctime>
 #include <functional>
 #include <memory>
@@ -49,15 +52,27 @@ bool walk_xml(std::string_view xml, const ElementVisitor& visit) {
   return XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) == XML_STATUS_OK;
 }
 
-/// "2026-12-25T23:33:30.000Z", in whole seconds. 0 for other text.
-WallTime parse_s3_time(const std::string& text) {
-  std::tm parts{};
-  if (::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) return 0;
-  const std::time_t seconds = ::timegm(&parts);
-  return seconds > 0 ? static_cast<WallTime>(seconds) * 1'000'000 : 0;
+/// `text` as a part of a message: without `secret`, and of bounded length.
+std::string quotable(std::string text, std::string_view secret) {
+  constexpr std::size_t text_max = 300;
+  constexpr std::string_view mask = "[hidden]";
+  std::size_t at = secret.empty() ? text.npos : text.find(secret);
+  for (; at < text_max; at = text.find(secret, at + mask.size()))
+    text.replace(at, secret.size(), mask);
+  return text.substr(0, text_max);
 }
 
 }  // namespace
+
+WallTime parse_aws_time(const std::string& text) {
+  std::tm parts{}, zone{};
+  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
+  if (rest == nullptr) return 0;
+  if (*rest == '.') rest += 1 + std::strspn(rest + 1, "0123456789");
+  if (*rest != '\0' && ::strptime(rest, "%z", &zone) == nullptr) return 0;
+  const std::time_t seconds = ::timegm(&parts) - zone.tm_gmtoff;
+  return seconds > 0 ? static_cast<WallTime>(seconds) * 1'000'000 : 0;
+}
 
 Result<ObjectListing> parse_s3_listing(std::string_view xml) {
   ObjectListing listing;
@@ -68,7 +83,7 @@ Result<ObjectListing> parse_s3_listing(std::string_view xml) {
     if (path == "/ListBucketResult/IsTruncated") truncated = text;
     if (path == "/ListBucketResult/NextContinuationToken") listing.next = text;
     if (path == "/ListBucketResult/Contents/Key") object.name = text;
-    if (path == "/ListBucketResult/Contents/LastModified") object.modified = parse_s3_time(text);
+    if (path == "/ListBucketResult/Contents/LastModified") object.modified = parse_aws_time(text);
     if (path != "/ListBucketResult/Contents") return;
     complete = complete && !object.name.empty() && object.modified != 0;
     listing.objects.push_back(std::exchange(object, {}));
@@ -80,15 +95,35 @@ Result<ObjectListing> parse_s3_listing(std::string_view xml) {
   return listing;
 }
 
-S3Error parse_s3_error(std::string_view xml) {
-  constexpr std::size_t text_max = 300;
+S3Error parse_s3_error(std::string_view xml, std::string_view secret) {
+  constexpr std::string_view sts_root = "/ErrorResponse";
   S3Error error;
-  walk_xml(xml, [&error](std::string_view path, const std::string& text) {
-    if (path == "/Error/Code") error.code = text.substr(0, text_max);
-    if (path == "/Error/Message") error.message = text.substr(0, text_max);
-    if (path == "/Error/Region") error.region = text.substr(0, text_max);
+  walk_xml(xml, [&](std::string_view path, const std::string& text) {
+    if (path.starts_with(sts_root)) path.remove_prefix(sts_root.size());
+    if (path == "/Error/Code") error.code = quotable(text, {});
+    if (path == "/Error/Message") error.message = quotable(text, secret);
+    if (path == "/Error/Region") error.region = quotable(text, {});
   });
   return error;
+}
+
+std::optional<S3Credentials> parse_sts_credentials(std::string_view xml) {
+  constexpr std::string_view parent =
+      "/AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials/";
+  S3Credentials credentials;
+  const bool parsed = walk_xml(xml, [&](std::string_view path, const std::string& text) {
+    if (!path.starts_with(parent)) return;
+    path.remove_prefix(parent.size());
+    const std::string value(without_outer(text, " \t\r\n"));
+    if (path == "AccessKeyId") credentials.access_key = value;
+    if (path == "SecretAccessKey") credentials.secret_key = value;
+    if (path == "SessionToken") credentials.session_token = value;
+    if (path == "Expiration") credentials.expires = parse_aws_time(value);
+  });
+  if (!parsed || credentials.access_key.empty() || credentials.secret_key.empty() ||
+      credentials.session_token.empty() || credentials.expires == 0)
+    return std::nullopt;
+  return credentials;
 }
 
 }  // namespace ouro::backup

@@ -13,6 +13,9 @@ struct S3Credentials {
   std::string access_key{};
   std::string secret_key{};
   std::string session_token{};  ///< May be empty.
+  WallTime expires = 0;         ///< Zero: not known.
+
+  bool operator==(const S3Credentials&) const = default;
 };
 
 /// A request target in canonical form, so that what is signed is what is sent. The arguments are

@@ -48,9 +48,9 @@ template <class Operation>
 int run_on_destination(const BackupArguments& arguments, const Operation& operation) {
   const auto keys = load_backup_keys(arguments.key_file);
   if (!keys) return print_backup_error(keys.error());
-  const auto store = open_destination(arguments.destination);
-  if (!store) return print_backup_error(store.error());
   ProcessEnvironment process;
+  const auto store = open_destination(arguments.destination, process);
+  if (!store) return print_backup_error(store.error());
   backup::Repository repository(**store, process, keys->get(),
                                 std::chrono::seconds(arguments.lock_ttl_seconds));
   std::optional<decltype(operation(repository, process))> result;
@@ -125,12 +125,7 @@ CLI::App& add_backup_command(CLI::App& group, BackupArguments& arguments, const 
       word == "list" || word == "prune"
           ? "Accepted, but this command needs no key"
           : "The backup's encryption key, from ouro encryption keygen");
-  add("--s3-endpoint", where.s3_endpoint, "URL",
-      "S3 server other than Amazon's (also AWS_ENDPOINT_URL)");
-  add("--s3-region", where.s3_region, "NAME", "S3 region; us-east-1 by default (also AWS_REGION)");
-  add("--s3-ca-file", where.s3_ca_file, "FILE", "CAs of the S3 server (also AWS_CA_BUNDLE)");
-  add("--s3-credentials-file", where.s3_credentials_file, "FILE",
-      "AWS credentials file, in place of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  add_s3_options(command, where);
   command.add_flag("--json", arguments.reach.json, "Print the result as JSON");
   if (word == "list") return command;
   command.add_option("--parallel", arguments.workers, "Number of parallel transfers")
@@ -195,6 +190,8 @@ void add_backup_list(CLI::App& group, Chosen& chosen) {
       add_backup_command(group, *arguments, "list",
                          {"List the backups at a destination", "  ouro backup list /mnt/backups"});
   on_chosen(command, chosen, [arguments] {
+    if (const Status named = check_destination(arguments->destination); !named)
+      return print_backup_error(named.error());
     const std::string& place = arguments->destination.destination;
     std::error_code error;
     if (!place.empty() && place.find("://") == std::string::npos &&

@@ -1,62 +1,90 @@
 #include "cli/backup/destination.hpp"
 
+#include "backup/store/directory_name.hpp"
 #include "backup/store/directory_store.hpp"
 #include "backup/store/s3_store.hpp"
 #include "cli/process.hpp"
+#include "cli/secret_command.hpp"
 #include "net/os/secret_file.hpp"
 
-#include <initializer_list>
-#include <utility>
+#include <chrono>
+#include <filesystem>
+#include <system_error>
 
 namespace ouro::cli {
 namespace {
 
-/// `flag`, or else the first of the variables that is set, or else `fallback`.
-std::string first_given(const std::string& flag, std::initializer_list<const char*> variables,
-                        const char* fallback = "") {
-  if (!flag.empty()) return flag;
-  for (const char* const name : variables)
-    if (std::string value = environment(name); !value.empty()) return value;
-  return fallback;
-}
+class ProcessAwsSystem final : public backup::AwsSystem {
+ public:
+  std::string variable(const char* name) const override { return environment(name); }
 
-Result<backup::S3Credentials> load_s3_credentials(const std::string& flag) {
-  backup::S3Credentials variables{environment("AWS_ACCESS_KEY_ID"),
-                                  environment("AWS_SECRET_ACCESS_KEY"),
-                                  environment("AWS_SESSION_TOKEN")};
-  if (flag.empty() && !variables.access_key.empty() && !variables.secret_key.empty())
-    return variables;
-  const std::string path = first_given(flag, {"AWS_SHARED_CREDENTIALS_FILE"});
-  if (path.empty())
-    return Error{ErrorCode::invalid_argument,
-                 "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass "
-                 "--s3-credentials-file"};
-  const Result<std::string> file = net::read_secret_file(path, "S3 credentials file");
-  if (!file) return Error{ErrorCode::invalid_argument, file.error().message};
-  return backup::parse_s3_credentials(*file, first_given("", {"AWS_PROFILE"}, "default"));
+  Result<std::string> read_file(const std::string& path, const char* what) const override {
+    return net::read_credential_file(path, what);
+  }
+
+  Result<std::string> read_secret(const std::string& path, const char* what) const override {
+    return net::read_secret_file(path, what);
+  }
+
+  Result<std::string> run(const std::string& command) const override {
+    // The timeout is less than the time after which a lock with the default TTL lapses.
+    return run_secret_command(command, std::chrono::seconds(30), 64 << 10, "credential_process");
+  }
+
+  Result<net::HttpClientResponse> fetch(const net::HttpClientRequest& request) const override {
+    return net::fetch(request);
+  }
+};
+
+bool names_s3(const DestinationArguments& arguments) {
+  return arguments.destination.starts_with("s3://");
 }
 
 }  // namespace
 
-Result<std::unique_ptr<backup::ObjectStore>> open_destination(
-    const DestinationArguments& arguments) {
-  using Store = std::unique_ptr<backup::ObjectStore>;
-  const std::string& destination = arguments.destination;
-  if (!destination.starts_with("s3://")) {
-    if (destination.empty() || destination.find("://") != destination.npos)
-      return Error{ErrorCode::invalid_argument,
-                   "the destination must be a directory or s3://BUCKET[/PREFIX]"};
-    return Store(std::make_unique<backup::DirectoryStore>(destination));
-  }
-  const backup::S3Settings settings{
-      first_given(arguments.s3_endpoint, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}),
-      first_given(arguments.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"}, "us-east-1"),
-      first_given(arguments.s3_ca_file, {"AWS_CA_BUNDLE"})};
-  Result<backup::S3Location> location = backup::parse_s3_location(destination, settings);
-  if (!location) return location.error();
-  Result<backup::S3Credentials> credentials = load_s3_credentials(arguments.s3_credentials_file);
-  if (!credentials) return credentials.error();
-  return Store(std::make_unique<backup::S3Store>(*std::move(location), *std::move(credentials)));
+void add_s3_options(CLI::App& command, DestinationArguments& arguments) {
+  backup::S3Flags& flags = arguments.s3;
+  const auto add = [&command](const char* name, std::string& value, const char* type,
+                              const char* help) {
+    return command.add_option(name, value, help)->type_name(type);
+  };
+  add("--s3-endpoint", flags.endpoint, "URL",
+      "S3 server other than Amazon's (also AWS_ENDPOINT_URL)");
+  add("--s3-region", flags.region, "NAME", "S3 region; us-east-1 by default (also AWS_REGION)");
+  add("--s3-ca-file", flags.ca_file, "FILE", "CAs of the S3 server (also AWS_CA_BUNDLE)");
+  add("--s3-profile", flags.profile, "NAME", "Profile in the AWS files (also AWS_PROFILE)");
+  add("--s3-credentials-file", flags.credentials_file, "FILE",
+      "AWS credentials file; ~/.aws/credentials by default");
+  add("--s3-addressing", flags.addressing, "STYLE",
+      "Whether the bucket is in the path or in the host name")
+      ->check(CLI::IsMember({"auto", "path", "virtual"}));
+  add("--s3-sse", flags.encryption, "METHOD", "Server-side encryption of what is written")
+      ->check(CLI::IsMember({"AES256", "aws:kms", "aws:kms:dsse"}));
+  add("--s3-sse-kms-key", flags.kms_key, "KEY", "Id, ARN or alias of the KMS key; implies aws:kms");
+  command
+      .add_option("--s3-stall-timeout", flags.stall_timeout_seconds,
+                  "Seconds without progress after which a request is retried; 15 by default")
+      ->check(CLI::Range(1, 3600));
+}
+
+Status check_destination(const DestinationArguments& arguments) {
+  if (names_s3(arguments)) return {};
+  std::error_code error;
+  return backup::check_directory_name({arguments.destination,
+                                       std::filesystem::is_directory(arguments.destination, error),
+                                       arguments.s3 != backup::S3Flags()});
+}
+
+Result<std::unique_ptr<backup::ObjectStore>> open_destination(const DestinationArguments& arguments,
+                                                              backup::Environment& environment) {
+  if (const Status named = check_destination(arguments); !named) return named.error();
+  if (!names_s3(arguments))
+    return std::unique_ptr<backup::ObjectStore>(
+        std::make_unique<backup::DirectoryStore>(arguments.destination));
+  static const ProcessAwsSystem system;
+  const Result<backup::AwsConfig> config = backup::resolve_aws_config(arguments.s3, system);
+  if (!config) return config.error();
+  return backup::open_s3_store(arguments.destination, *config, environment);
 }
 
 }  // namespace ouro::cli

@@ -1,25 +1,31 @@
 // Opens the destination that the arguments of `ouro backup` name.
 #pragma once
 
+#include "backup/environment.hpp"
+#include "backup/store/aws_config.hpp"
 #include "backup/store/object_store.hpp"
+
+#include <CLI/CLI.hpp>
 
 #include <memory>
 #include <string>
 
 namespace ouro::cli {
 
-/// Empty S3 settings fall back to the usual AWS_* variables.
 struct DestinationArguments {
   std::string destination;  ///< A directory, or s3://bucket/prefix.
-  std::string s3_endpoint;
-  std::string s3_region;
-  std::string s3_ca_file;
-  std::string s3_credentials_file;
+  backup::S3Flags s3;
 };
 
-/// Credentials come from a file or the environment, and never from an instance metadata service.
-/// Touches nothing at the destination. Error invalid_argument.
-Result<std::unique_ptr<backup::ObjectStore>> open_destination(
-    const DestinationArguments& arguments);
+/// Declares the --s3-* options.
+void add_s3_options(CLI::App& command, DestinationArguments& arguments);
+
+/// Error invalid_argument if the destination is neither an S3 URL nor plainly a directory.
+Status check_destination(const DestinationArguments& arguments);
+
+/// Loads credentials, but touches nothing at the destination. `environment` must outlive the store.
+/// Errors are invalid_argument and those of the credentials' source.
+Result<std::unique_ptr<backup::ObjectStore>> open_destination(const DestinationArguments& arguments,
+                                                              backup::Environment& environment);
 
 }  // namespace ouro::cli

@@ -1,0 +1,66 @@
+"""Directories as destinations of `ouro backup`: mistyped names, and shares that lack system calls."""
+import os
+import subprocess
+
+import cluster
+from backup_fixture import BackupTest, fill
+
+SHARE_SOURCE = r"""
+#include <errno.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int chmod(const char* path, mode_t mode) { errno = EPERM; return -1; }
+int fchmod(int file, mode_t mode) { errno = EOPNOTSUPP; return -1; }
+int fsync(int file) {
+  struct stat status;
+  if (fstat(file, &status) != 0 || !S_ISDIR(status.st_mode)) return syscall(SYS_fsync, file);
+  errno = DIRECTORY_ERROR;
+  return -1;
+}
+"""
+
+
+class DestinationTest(BackupTest):
+    def setUp(self):
+        super().setUp()
+        self.node, self.flags = self.single_node("n1")
+        fill(self.node, "b", 10)
+
+    def share(self, directory_error):
+        """Variables that make chmod fail, and the fsync of a directory with the given errno."""
+        library = self.root / f"{directory_error}.so"
+        subprocess.run(["cc", "-shared", "-fPIC", f"-DDIRECTORY_ERROR={directory_error}", "-xc", "-", "-o", library],
+                       input=SHARE_SOURCE.encode(), check=True)
+        return {"LD_PRELOAD": str(library),
+                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+    def test_a_share_needs_neither_chmod_nor_the_fsync_of_directories(self):
+        destination = self.root / "share" / "prod"
+        self.environment = self.share("EINVAL")
+        for value in ("first", "second"):
+            fill(self.node, "b", 10, value)
+            self.backup("create", destination, *self.flags)
+        self.assertEqual(len(self.backup("prune", destination, "--keep", "1")["deleted"]), 1)
+        self.assertEqual([each["ok"] for each in self.backup("verify", destination)["backups"]], [True])
+        self.assertEqual({path.stat().st_mode & 0o077 for path in destination.rglob("*")}, {0})
+        self.assertIn("Input/output error", self.failure(1, "create", destination, *self.flags, **self.share("EIO")))
+
+    def test_a_mistyped_s3_destination_creates_no_directory(self):
+        current = self.root / "current"
+        current.mkdir()
+
+        def run(*arguments):
+            return subprocess.run([os.path.abspath(cluster.OURO), "backup", *arguments], cwd=current,
+                                  capture_output=True, text=True, timeout=180, check=False)
+        for arguments in (["create", "s3:backups/prod", *self.flags], ["list", "s3:/backups/prod"],
+                          ["create", "backups/prod", "--s3-region", "eu-west-1", *self.flags]):
+            done = run(*arguments)
+            self.assertEqual(done.returncode, 2, done.stderr)
+            self.assertIn("s3://BUCKET", done.stderr)
+        self.assertEqual(list(current.iterdir()), [])
+        self.assertEqual(run("create", "./s3:backups", *self.flags).returncode, 0)
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,229 @@
+"""The S3 client of `ouro backup` against mocks on loopback: credentials, addressing, headers and stalls."""
+import json
+import os
+import pathlib
+import shutil
+import socket
+import tempfile
+import threading
+import time
+
+import cluster
+import s3_mock
+from backup_fixture import BackupTest, fill
+from s3_mock import error, secret_of, token_of
+
+DESTINATION = "s3://backups/prod"
+
+
+def profile(title, key):
+    return (f"[{title}]\naws_access_key_id = {key}\naws_secret_access_key = {secret_of(key)}\n"
+            f"aws_session_token = {token_of(key)}\n")
+
+
+def process_output(key):
+    return json.dumps({"Version": 1, "AccessKeyId": key, "SecretAccessKey": secret_of(key),
+                       "SessionToken": token_of(key), "Expiration": s3_mock.timestamp(3600)})
+
+
+def is_chunk(request, method):
+    return request.method == method and "/chunks/" in request.path
+
+
+class MockTest(BackupTest):
+    @classmethod
+    def setUpClass(cls):
+        directory = tempfile.mkdtemp(prefix="ouro-backup-")
+        cls.addClassCleanup(shutil.rmtree, directory, ignore_errors=True)
+        process = cluster.Process("n1", pathlib.Path(directory) / "n1")
+        cls.addClassCleanup(process.stop)
+        process.start()
+        fill(process.node, "b", 20)
+        cls.node, cls.flags = process.node, ["--node", f"127.0.0.1:{process.node.port}"]
+
+    def setUp(self):
+        super().setUp()
+        self.s3 = self.start_mock()
+        self.environment = {**s3_mock.without_aws_settings(self.root), "AWS_ENDPOINT_URL": self.s3.url}
+        self.write(".aws/credentials", profile("default", "first"))
+
+    def start_mock(self):
+        mock = s3_mock.Mock()
+        self.addCleanup(mock.server_close)
+        self.addCleanup(mock.shutdown)
+        return mock
+
+    def write(self, name, text, mode=0o600):
+        path, new = self.root / name, self.root / "new"
+        path.parent.mkdir(exist_ok=True)
+        new.write_text(text)
+        new.chmod(mode)
+        return str(new.rename(path))
+
+    def run_backup(self, code, *arguments, **environment):
+        done = super().run_backup(code, *arguments, **environment)
+        self.assertNotIn(b"s3cret", done.stdout + done.stderr)
+        return done
+
+    def create(self, *arguments, **environment):
+        """The messages of a backup that succeeds."""
+        return self.run_backup(0, "create", DESTINATION, *self.flags, *arguments, **environment).stderr.decode()
+
+    def keys_used(self):
+        return sorted({request.access_key for request in self.s3.requests if request.method != "POST"})
+
+    def expire_during_backup(self, key, issue_new, late=0):
+        """`key` expires at the first upload of a chunk. `issue_new` is called after `late` rejections."""
+        rejections, expired = [], threading.Event()
+
+        def rule(request):
+            if is_chunk(request, "PUT"):
+                expired.set()
+            if not expired.is_set() or request.access_key != key:
+                return None
+            rejections.append(request)
+            if len(rejections) == late + 1:
+                issue_new()
+            return error(400, "ExpiredToken", f"{request.headers['x-amz-security-token']} has expired")
+        self.s3.rule = rule
+
+    def test_a_profile_supplies_the_keys_and_the_region(self):
+        self.write(".aws/credentials", profile("default", "first") + profile("nightly", "named"))
+        self.write(".aws/config", "[default]\nregion = us-west-1\n[profile nightly]\nregion = eu-west-3\n", 0o644)
+        self.create(AWS_PROFILE="nightly")
+        self.assertEqual({request.region for request in self.s3.requests}, {"eu-west-3"})
+        self.assertEqual(self.keys_used(), ["named"])
+
+    def test_keys_in_a_file_that_all_users_can_read_are_rejected(self):
+        self.write(".aws/credentials", profile("default", "first"), 0o644)
+        self.assertIn("chmod", self.failure(2, "list", DESTINATION))
+        self.assertEqual(self.s3.requests, [])
+
+    def test_a_credentials_file_is_read_again_even_if_it_is_renewed_late(self):
+        self.expire_during_backup("first", lambda: self.write(".aws/credentials", profile("default", "second")), late=1)
+        self.assertIn("[hidden] has expired", self.create("--parallel", "1"))
+        self.assertEqual(self.keys_used(), ["first", "second"])
+
+    def test_credentials_that_have_expired_before_the_run_fail_at_once(self):
+        self.s3.rule = lambda request: error(400, "ExpiredToken")
+        self.assertIn("ExpiredToken", self.failure(7, "list", DESTINATION))
+        self.assertEqual(len(self.s3.requests), 1)
+
+    def test_a_credential_process_is_run_again_when_its_credentials_expire(self):
+        output = self.write("an output", process_output("first"))
+        self.write(".aws/config", f'[profile tool]\ncredential_process = cat "{output}"\n')
+        self.expire_during_backup("first", lambda: self.write("an output", process_output("second")))
+        self.create("--s3-profile", "tool")
+        self.assertEqual(self.keys_used(), ["first", "second"])
+
+    def test_a_failing_credential_process_is_reported_without_its_arguments_and_output(self):
+        self.write(".aws/config", "[profile tool]\ncredential_process = sh -c 'echo s3cret; echo s3cret >&2; exit 3'\n")
+        self.assertIn("credential_process sh [arguments hidden] exited with code 3",
+                      self.failure(7, "list", DESTINATION, "--s3-profile", "tool"))
+
+    def use_web_identity(self):
+        sts = self.start_mock()
+        self.environment.update(AWS_WEB_IDENTITY_TOKEN_FILE=self.write("token", "s3cret.one\n", 0o644),
+                                AWS_ROLE_ARN="arn:aws:iam::1:role/a+b", AWS_ENDPOINT_URL_STS=sts.url)
+        return sts
+
+    def test_a_web_identity_token_is_exchanged_again_after_its_rotation(self):
+        sts = self.use_web_identity()
+        sts.rule = lambda request: error(400, "IDPCommunicationError") if len(sts.requests) == 1 else None
+        self.expire_during_backup("sts1", lambda: self.write("token", "s3cret.two"))
+        self.assertIn("IDPCommunicationError: rejected; retrying", self.create())
+        self.assertEqual([(form["WebIdentityToken"], form["RoleArn"]) for form in sts.sts_forms],
+                         [("s3cret.one", "arn:aws:iam::1:role/a+b"), ("s3cret.two", "arn:aws:iam::1:role/a+b")])
+        self.assertEqual(self.keys_used(), ["sts1", "sts2"])
+
+    def test_a_rejected_web_identity_token_is_neither_shown_nor_sent_elsewhere(self):
+        sts = self.use_web_identity()
+        _, body, _ = error(400, "InvalidIdentityToken", "s3cret.one is not valid")
+        sts.rule = lambda request: (400, b"<ErrorResponse>" + body + b"</ErrorResponse>", {})
+        self.assertIn("InvalidIdentityToken: [hidden] is not valid", self.failure(7, "list", DESTINATION))
+        sts.rule = lambda request: error(307, "TemporaryRedirect", Location=self.s3.url)
+        self.failure(7, "list", DESTINATION)
+        self.assertEqual(self.s3.requests, [])
+
+    def test_an_endpoint_with_a_path_works_in_both_addressing_styles(self):
+        self.s3.base_path = "/object store/v1"
+        endpoint = f"localhost:{self.s3.server_port}"
+        flags = ["--s3-endpoint", f"http://{endpoint}/object%20store/v1/"]
+        self.create(*flags)
+        self.assertEqual({request.headers["Host"] for request in self.s3.requests}, {endpoint})
+        self.s3.requests.clear()
+        # libcurl resolves the subdomains of localhost to loopback by itself.
+        backups = self.backup("verify", DESTINATION, *flags, "--s3-addressing", "virtual")["backups"]
+        self.assertEqual([each["ok"] for each in backups], [True])
+        self.assertEqual({request.headers["Host"] for request in self.s3.requests}, {"backups." + endpoint})
+
+    def test_only_uploads_have_the_headers_of_server_side_encryption(self):
+        for flags, expected in ((["--s3-sse", "AES256"], ("AES256", None)),
+                                (["--s3-sse-kms-key", "alias/k"], ("aws:kms", "alias/k")), ([], (None, None))):
+            self.s3.requests.clear()
+            self.create(*flags)
+            sent = {(request.method == "PUT", request.headers["x-amz-server-side-encryption"],
+                     request.headers["x-amz-server-side-encryption-aws-kms-key-id"]) for request in self.s3.requests}
+            self.assertEqual(sent, {(True, *expected), (False, None, None)})
+        self.failure(2, "list", DESTINATION, "--s3-sse", "AES256", "--s3-sse-kms-key", "alias/k")
+
+    def test_the_region_that_a_response_names_is_used_but_not_its_address(self):
+        elsewhere = self.start_mock()
+        for response in (error(301, "PermanentRedirect", x_amz_bucket_region="eu-west-3", Location=elsewhere.url),
+                         error(400, "AuthorizationHeaderMalformed", extra="<Region>eu-west-3</Region>")):
+            self.s3.requests.clear()
+            self.s3.rule = lambda request, wrong=response: wrong if request.region != "eu-west-3" else None
+            self.assertEqual(self.create().count("the bucket is in region eu-west-3"), 1)
+            self.assertEqual([request.region for request in self.s3.requests].count("us-east-1"), 1)
+        self.assertEqual(elsewhere.requests, [])
+
+    def test_endless_redirects_end_with_an_error(self):
+        self.s3.rule = lambda request: error(301, "PermanentRedirect", x_amz_bucket_region=request.region + "x")
+        self.assertIn("check the endpoint", self.failure(1, "list", DESTINATION))
+        self.assertEqual(len(self.s3.requests), 2)
+
+    def test_an_archived_object_is_requested_once(self):
+        self.create()
+        self.s3.requests.clear()
+        self.s3.rule = lambda request: error(403, "InvalidObjectState") if is_chunk(request, "GET") else None
+        done = cluster.run_ouro("backup", "verify", DESTINATION, **self.environment)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(b"the object is archived", done.stdout + done.stderr)
+        paths = [request.path for request in self.s3.requests if is_chunk(request, "GET")]
+        self.assertEqual(len(paths), len(set(paths)))
+
+    def test_a_stalled_request_is_retried_and_logged(self):
+        stalled, finished = threading.Lock(), threading.Event()
+        self.addCleanup(finished.set)
+
+        def stall_once(request):
+            if is_chunk(request, "PUT") and stalled.acquire(blocking=False):
+                finished.wait(300)
+        self.s3.rule = stall_once
+        self.assertRegex(self.create("--s3-stall-timeout", "1"),
+                         r"warning: PUT .*/chunks/.*: no progress for 1000 ms; retrying \(attempt 2\)")
+
+    def test_a_slow_upload_is_not_a_stall(self):
+        self.node.ask("PUT", "/v1/kv/large/k", os.urandom(900_000))
+        self.addCleanup(self.node.ask, "DELETE", "/v1/buckets/large")
+        self.s3.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
+        gaps = []
+
+        def read_slowly(stream, size):
+            body = b""
+            while size > 500_000 and len(body) < size:
+                began = time.monotonic()
+                time.sleep(0.08)
+                body += stream.read(min(16384, size - len(body))) or b"?" * size
+                gaps.append(time.monotonic() - began)
+            return body or stream.read(size)
+        self.s3.read_body = read_slowly
+        messages = self.create("--s3-stall-timeout", "2")
+        self.assertGreater(sum(gaps), 4)
+        if max(gaps) > 0.2:
+            self.skipTest("the machine is so busy that the upload may have stalled")
+        self.assertNotRegex(messages, "PUT .*/chunks/.*no progress")
+
+
+if __name__ == "__main__":
+    cluster.main()

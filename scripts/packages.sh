@@ -118,18 +118,6 @@ ensure_node() {
   node -e "$good"
 }
 
-# Puts an rclone that can serve S3 (1.65 or later) first in PATH. Debian 12's cannot: then one comes
-# from conda-forge, into the folder $1.
-ensure_rclone() {
-  PATH=$PWD/$1/bin:$PATH
-  rclone serve s3 --help 2>/dev/null | grep -e --auth-key >/dev/null && return
-  if ! command -v micromamba >/dev/null; then
-    echo "Install rclone 1.65 or later, or micromamba to have it installed from conda-forge." >&2
-    return 1
-  fi
-  micromamba create --quiet --yes --prefix "$PWD/$1" --channel conda-forge 'rclone>=1.65' && hash -r
-}
-
 # conda_packages FOLDER PACKAGE...: installs packages from conda-forge into FOLDER, unless they are there.
 conda_packages() {
   local folder=$1

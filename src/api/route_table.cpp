@@ -26,7 +26,7 @@ constexpr std::string_view value_headers =
 constexpr std::string_view delete_headers =
     "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence";
 constexpr std::string_view add_headers =
-    "Ouro-Context Idempotency-Key If-Match If-None-Match If-Fence";
+    "Ouro-Context Idempotency-Key Ouro-TTL If-Match If-None-Match If-Fence";
 // Repeating a request that changes nothing is always safe.
 constexpr std::string_view query_headers = "Idempotency-Key";
 
@@ -52,7 +52,7 @@ constexpr std::array table{
     Route{post, "/v1/batch", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
           run_batch, "", batch_body_max, "Idempotency-Key"},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
-          "prefix since feed timeout"},
+          "prefix since feed timeout values"},
 
     Route{post, "/v1/txn/{bucket}",
           allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}), run_txn, "timeout",

@@ -187,6 +187,7 @@ struct RangeResult {
   /// the ETags of a key, these are not ordered.
   Revision etag = 0;
   std::vector<Listed> items{};  ///< get: in key order, without `size`.
+  bool keys_only = false;       ///< As in the operation.
 };
 
 struct OperationResult {

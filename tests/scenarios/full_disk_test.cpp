@@ -71,7 +71,8 @@ TEST_CASE("where the disks of all replicas are full a write is refused, and nobo
     for (const NodeId owner : s.owners("k")) fill(s, owner);
     const NodeId at = s.strangers("k")[0];
     REQUIRE(refuses(s, at, "k", FailureCode::no_space));
-    s.pass(std::chrono::seconds(1));  // the last write that succeeded may still leave a hint for a full replica
+    s.pass(std::chrono::seconds(
+        1));  // the last write that succeeded may still leave a hint for a full replica
     const std::uint64_t hints = s.hints();
     const auto refused = s.put(at, "k", "v");
     REQUIRE_FALSE(refused);

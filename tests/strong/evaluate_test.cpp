@@ -115,7 +115,7 @@ TEST_CASE("malformed transactions are refused before they are sent") {
         "value_too_large");
   CHECK(checked({.compare = {{.key = "a", .target = On::value, .op = Is::less}}}) ==
         "invalid_argument");
-  CHECK(checked({.fence = Fence{"a/b", 1}, .then = {get_op("a")}}) == "invalid_argument");
+  CHECK(checked({.fence = Fence{"a b", 1}, .then = {get_op("a")}}) == "invalid_argument");
   CHECK(checked({.if_match = EtagList{true}, .otherwise = {get_op("a")}}) == "invalid_argument");
 }
 

@@ -189,7 +189,7 @@ std::size_t listed(FakeBucket& bucket, unsigned shard, std::optional<UniqueId> p
 
 TEST_CASE("once a lease has ended no request sees its keys, although their rows remain",
           "[lease_asked]") {
-  FakeBucket bucket(3, true);
+  FakeBucket bucket(4, true);
   const Revision lease = grant(bucket, 1);
   const std::string first = bucket.key_in(1), second = bucket.key_in(2);
   for (const std::string& key : {first, second}) bucket.start(leased_put(key, lease));

@@ -270,8 +270,8 @@ TEST_CASE("a retry gets the first outcome, a failure too, for an hour",
   bucket.advance(100ms);
   CHECK(state_of(bucket.start(failing)) == "precondition_failed");
   bucket.skip(1min);
-  bucket.advance(100ms);
-  CHECK(bucket.count(0, RowKind::receipt) + bucket.count(0, RowKind::expiry) == 0);
+  bucket.advance(2100ms);
+  CHECK(bucket.count(0, RowKind::receipt) + bucket.count(0, RowKind::retention) == 0);
   CHECK(state_of(bucket.start(failing)) == "ok");
   CHECK(bucket.quiescent());
 }

@@ -67,7 +67,7 @@ TEST_CASE("the ETag of a range changes with every insert, update and delete in i
 }
 
 TEST_CASE("a range admits no phantom, also after its shard has changed its leader") {
-  FakeBucket bucket(3);
+  FakeBucket bucket(4);
   const auto put_if_empty = [](const std::string& key) {
     Txn txn = txn_of({put_op(key, "only")});
     txn.compare = {{.target = On::count, .range = TxnRange()}};

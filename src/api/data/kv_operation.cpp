@@ -59,11 +59,13 @@ std::string stored_content_type(const KvFields& fields) {
                                                  : fields.content_type);
 }
 
+bool keeps_ttl(const KvFields& fields) { return fields.ttl == "keep"; }
+
 Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
-  if (fields.ttl.data() == nullptr) return std::optional<std::uint64_t>();
+  if (fields.ttl.data() == nullptr || keeps_ttl(fields)) return std::optional<std::uint64_t>();
   if (const auto seconds = parse_ttl(fields.ttl)) return std::optional<std::uint64_t>(*seconds);
   return Problem(400, "bad_ttl",
-                 "Ouro-TTL must be a number of seconds up to 100 years, or 0 for no expiry");
+                 "Ouro-TTL must be a number of seconds up to 100 years, 0 for no expiry, or keep");
 }
 
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
@@ -94,6 +96,7 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
   if (!ttl) return ttl.error();
   kv::Put put = put_of(request, std::move(name), terms, *fields);
   put.ttl_seconds = *ttl;
+  put.terms.keep_ttl = keeps_ttl(*fields);
   return KvOrder{std::move(put), *std::move(fields)};
 }
 

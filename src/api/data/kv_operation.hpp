@@ -28,7 +28,9 @@ struct KvOrder {
 
 /// The Content-Type of a write, or the default.
 std::string stored_content_type(const KvFields& fields);
-/// Ouro-TTL in seconds; nothing if it is absent. Problem: bad_ttl.
+/// Whether Ouro-TTL is "keep".
+bool keeps_ttl(const KvFields& fields);
+/// Ouro-TTL in seconds; nothing if it is absent or "keep". Problem: bad_ttl.
 Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields);
 /// Adds the SHA-256 of the value to its metadata, unless one was stored with it.
 Task<void> add_digest(kv::FoundValue& value);

@@ -61,6 +61,12 @@ std::optional<Problem> read_other(KvTerms& terms, const std::string& name,
 
 }  // namespace
 
+std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag) {
+  flag = value == "1" || value == "true";
+  if (flag || value == "0" || value == "false") return std::nullopt;
+  return bad_parameter(name + " must be 0 or 1");
+}
+
 std::optional<Problem> read_timeout(const std::string& value, unsigned most, Duration& timeout) {
   const std::optional<unsigned> number = parse_number(value);
   if (!number || *number < 1 || *number > most)

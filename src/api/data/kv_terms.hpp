@@ -26,6 +26,9 @@ struct KvTerms {
 Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
                             unsigned replicas);
 
+/// A parameter that is 0 or 1, or false or true.
+std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag);
+
 /// The parameter `timeout`, in milliseconds from 1 to `most`.
 std::optional<Problem> read_timeout(const std::string& value, unsigned most, Duration& timeout);
 

@@ -12,12 +12,6 @@
 namespace ouro::api {
 namespace {
 
-std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag) {
-  flag = value == "1" || value == "true";
-  if (flag || value == "0" || value == "false") return std::nullopt;
-  return bad_parameter(name + " must be 0 or 1");
-}
-
 std::optional<Problem> read_limit(const std::string& value, std::size_t& limit) {
   const std::optional<unsigned> number = parse_number(value);
   limit = number.value_or(0);

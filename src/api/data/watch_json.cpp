@@ -15,6 +15,16 @@ void put_change(Json& data, const kv::ChangeEvent& event) {
   if (event.exists) data["etag"] = event.etag;
   if (event.siblings > 1) data["siblings"] = event.siblings;
   if (!event.context.empty()) data["context"] = event.context;
+  const auto put_value = [](Json& object, const kv::FoundValue& value) {
+    put_bytes(object, "value", value.value.view());
+    put_bytes(object, "content_type", value.content_type);
+  };
+  if (event.values.size() == 1) return put_value(data, event.values.front());
+  for (const kv::FoundValue& value : event.values) {
+    Json sibling{{"etag", value.etag}};
+    put_value(sibling, value);
+    data["values"].push_back(std::move(sibling));
+  }
 }
 
 std::string sse(std::string_view name, const Json& data) {

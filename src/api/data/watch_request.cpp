@@ -24,6 +24,7 @@ std::optional<Problem> read_one(const std::string& name, const std::string& valu
     terms.long_poll = value == "longpoll";
     if (!terms.long_poll && value != "sse") return bad_parameter("feed must be sse or longpoll");
   }
+  if (name == "values") return read_flag(name, value, terms.watch.values);
   if (name == "timeout") return read_timeout(value, timeout_ms_max, terms.timeout);
   return std::nullopt;
 }

@@ -13,7 +13,7 @@ struct WatchTerms {
   Duration timeout{};  ///< How long a long poll waits for the first change.
 };
 
-/// prefix, since, feed and timeout of the query. The field Last-Event-ID wins over `since`: a
+/// prefix, since, feed, values and timeout of the query. Last-Event-ID wins over `since`: a
 /// browser that reconnects repeats its first address, and says there how far it came.
 Checked<WatchTerms> read_watch(const Call& call);
 

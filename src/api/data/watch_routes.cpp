@@ -90,6 +90,9 @@ Task<HttpResponse> watch_bucket(Call call) {
   if (!terms) co_return problem_response(terms.error(), call.asked);
   if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))
     co_return problem_response(*denied, call.asked);
+  if (terms->watch.values)
+    if (auto denied = check_range(call, Verb::read, terms->watch.bucket, terms->watch.prefix))
+      co_return problem_response(*denied, call.asked);
   const auto open =
       is_strong_bucket(call.services, call.name.bucket) ? shard_changes : replica_changes;
   OpenedChanges source = co_await open(call.services, std::move(terms->watch));

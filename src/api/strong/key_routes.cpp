@@ -60,6 +60,7 @@ std::optional<Problem> read_put(Call& call, KvFields& fields, strong::Operation&
   const Checked<std::optional<std::uint64_t>> ttl = read_ttl(fields);
   if (!ttl) return ttl.error();
   put.ttl_seconds = *ttl;
+  put.keep_ttl = keeps_ttl(fields);
   put.value = std::move(call.request.body);
   put.content_type = stored_content_type(fields);
   put.meta = std::move(fields.meta);
@@ -104,7 +105,21 @@ std::optional<std::int64_t> parse_addend(std::string_view text) {
   return error == std::errc() && end == last ? std::optional(number) : std::nullopt;
 }
 
+std::optional<Problem> check_txn_range(const Call& call, Verb verb, const strong::TxnRange& range) {
+  return check_range(call, verb, call.name.bucket, range.prefix, range.start, range.end);
+}
+
+/// A get needs what a scan does.
+std::optional<Problem> authorize_range(const Call& call, const strong::Operation& operation) {
+  if (operation.kind == KeyVerb::remove)
+    return check_txn_range(call, Verb::remove, *operation.range);
+  auto denied = check_txn_range(call, Verb::list, *operation.range);
+  if (denied || operation.keys_only) return denied;
+  return check_txn_range(call, Verb::read, *operation.range);
+}
+
 std::optional<Problem> authorize_operation(const Call& call, const strong::Operation& operation) {
+  if (operation.range) return authorize_range(call, operation);
   const std::string& bucket = call.name.bucket;
   if (operation.kind == KeyVerb::remove)
     return check_key(call, Verb::remove, bucket, operation.key);
@@ -122,6 +137,10 @@ std::optional<Problem> authorize_txn(const Call& call, const strong::Txn& txn) {
   if (txn.fence)
     if (auto denied = check_key(call, Verb::lock, bucket, txn.fence->lock)) return denied;
   for (const strong::Compare& compare : txn.compare) {
+    if (compare.range) {
+      if (auto denied = check_txn_range(call, Verb::list, *compare.range)) return denied;
+      continue;
+    }
     // A conditional PUT tells a writer as much.
     const bool as_precondition = (compare.target == On::etag || compare.target == On::exists) &&
                                  !call.caller.may(Verb::read, bucket, compare.key) &&
@@ -193,6 +212,9 @@ Task<HttpResponse> add_to_number(Call call) {
   if (!addend)
     co_return problem_response(bad_parameter("add must be a decimal 64-bit signed integer"),
                                call.asked);
+  const Checked<std::optional<std::uint64_t>> ttl = read_ttl(request->fields);
+  if (!ttl) co_return problem_response(ttl.error(), call.asked);
+  request->txn.then.front().ttl_seconds = *ttl;
   request->txn.then.front().by = *addend;
   request->txn.then.front().content_type = "text/plain";
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);

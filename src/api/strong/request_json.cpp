@@ -71,6 +71,22 @@ std::string read_txn_key(JsonReader& reader) {
   return key;
 }
 
+/// Nothing if the item has none of the members of a range. The empty prefix is the whole bucket.
+std::optional<strong::TxnRange> read_txn_range(JsonReader& reader) {
+  bool given = false;
+  const auto bound = [&](const char* name, const char* encoded) {
+    if (!reader.has(name) && !reader.has(encoded)) return std::string();
+    given = true;
+    return read_bytes(reader, name, encoded);
+  };
+  strong::TxnRange range{bound("prefix", "prefix_base64"), bound("start", "start_base64"),
+                         bound("end", "end_base64")};
+  if (!given) return std::nullopt;
+  if (reader.has("key") || reader.has("key_base64"))
+    reader.fail(R"("key" excludes "prefix", "start" and "end")");
+  return range;
+}
+
 bool fits_in_header(std::string_view text) {
   return std::ranges::none_of(text,
                               [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
@@ -94,8 +110,19 @@ std::string read_txn_meta(JsonReader& reader) {
   return meta;
 }
 
-void read_put_options(JsonReader& reader, strong::Operation& put) {
+void read_txn_ttl(JsonReader& reader, strong::Operation& operation) {
   constexpr std::uint64_t ttl_max = 999'999'999;  // as for Ouro-TTL
+  if (!reader.has("ttl")) return;
+  // An add and an append keep the expiry anyway.
+  if (reader.is_text("ttl", "keep"))
+    operation.keep_ttl = operation.kind == TxnKind::put;
+  else
+    operation.ttl_seconds = reader.number("ttl");
+  if (operation.ttl_seconds > ttl_max)
+    reader.fail(Problem(400, "bad_ttl", "\"ttl\" is a number of seconds of at most 9 digits"));
+}
+
+void read_put_options(JsonReader& reader, strong::Operation& put) {
   if (reader.has("content_type")) {
     std::string type = reader.text("content_type");
     if (type.size() > kv::content_type_size_max || !fits_in_header(type))
@@ -105,9 +132,6 @@ void read_put_options(JsonReader& reader, strong::Operation& put) {
   }
   if (reader.has("meta")) put.meta = read_txn_meta(reader);
   if (reader.has("lease")) put.lease = revision_or_zero(reader.text("lease"));
-  if (reader.has("ttl")) put.ttl_seconds = reader.number("ttl");
-  if (put.ttl_seconds > ttl_max)
-    reader.fail(Problem(400, "bad_ttl", "\"ttl\" is a number of seconds of at most 9 digits"));
 }
 
 Checked<strong::Operation> read_txn_operation(nlohmann::json item) {
@@ -120,7 +144,13 @@ Checked<strong::Operation> read_txn_operation(nlohmann::json item) {
     reader.fail("\"op\" must be get, put, append, add or delete");
   else
     operation.kind = static_cast<TxnKind>(kind - kinds.begin());
-  operation.key = read_txn_key(reader);
+  if (operation.kind == TxnKind::get || operation.kind == TxnKind::remove)
+    operation.range = read_txn_range(reader);
+  else
+    read_txn_ttl(reader, operation);
+  if (!operation.range) operation.key = read_txn_key(reader);
+  if (operation.range && operation.kind == TxnKind::get)
+    operation.keys_only = reader.flag("keys_only");
   if (operation.kind == TxnKind::put || operation.kind == TxnKind::append) {
     operation.value = SharedBytes(read_bytes(reader, "value", "value_base64"));
     operation.content_type = "application/octet-stream";
@@ -137,13 +167,17 @@ Checked<strong::Operation> read_txn_operation(nlohmann::json item) {
 Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
   constexpr std::array<std::string_view, 6> operators{"==", "!=", "<", "<=", ">", ">="};
   const std::optional<std::int64_t> number = int64_field(item, "number");
+  const std::optional<std::int64_t> count = int64_field(item, "count");
   JsonReader reader(std::move(item));
   strong::Compare compare;
-  compare.key = read_txn_key(reader);
+  compare.range = read_txn_range(reader);
+  if (!compare.range) compare.key = read_txn_key(reader);
   const std::array given{reader.has("etag"), reader.has("value") || reader.has("value_base64"),
-                         reader.has("exists"), reader.has("number")};
+                         reader.has("exists"), reader.has("number"), reader.has("count")};
   if (std::ranges::count(given, true) == 1)
     compare.target = static_cast<CompareOn>(std::ranges::find(given, true) - given.begin());
+  else if (compare.range)
+    reader.fail(R"(a compare of a range needs exactly one of "etag", "exists" and "count")");
   else
     reader.fail(R"(a compare needs exactly one of "etag", "value", "exists" and "number")");
   if (compare.target == CompareOn::etag) compare.etag = revision_or_zero(reader.text("etag"));
@@ -151,12 +185,14 @@ Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
     compare.value = SharedBytes(read_bytes(reader, "value", "value_base64"));
   if (compare.target == CompareOn::exists) compare.exists = reader.flag("exists");
   if (compare.target == CompareOn::number) compare.number = require_int64(reader, "number", number);
+  if (compare.target == CompareOn::count) compare.number = require_int64(reader, "count", count);
   const auto op = std::ranges::find(operators, reader.has("op") ? reader.text("op") : "==");
-  const std::ptrdiff_t allowed = compare.target == CompareOn::number ? 6 : 2;
+  const std::ptrdiff_t allowed = compare.target >= CompareOn::number ? 6 : 2;
   if (op - operators.begin() < allowed)
     compare.op = static_cast<strong::Compare::Op>(op - operators.begin());
   else
-    reader.fail("\"op\" must be == or !=; with \"number\" it may also be <, <=, > or >=");
+    reader.fail(
+        "\"op\" must be == or !=; with \"number\" or \"count\" it may also be <, <=, > or >=");
   if (auto problem = reader.problem()) return *std::move(problem);
   return compare;
 }

@@ -17,8 +17,30 @@ void put_revision(std::string& out, std::string_view name, strong::Revision revi
   put_json_text(out, strong::format_revision(revision));
 }
 
+/// A range exists even if it has no keys, so its status is always 200.
+void put_range_result(std::string& out, const strong::RangeResult& range, bool gets) {
+  out.append(R"({"status":200,"count":)").append(std::to_string(range.count));
+  if (gets) {
+    put_revision(out, "etag", range.etag);
+    out += R"(,"items":[)";
+    for (const strong::Listed& item : range.items) {
+      if (out.back() != '[') out += ',';
+      const std::size_t begin = out.size();
+      put_json_bytes(out, "key", item.key);
+      out[begin] = '{';  // instead of the comma
+      put_revision(out, "etag", item.value.etag);
+      if (!range.keys_only) put_json_bytes(out, "value", item.value.bytes.view());
+      put_json_bytes(out, "content_type", item.value.content_type);
+      out += '}';
+    }
+    out += ']';
+  }
+  out += '}';
+}
+
 void put_txn_result(std::string& out, const strong::OperationResult& result) {
   using Kind = strong::Operation::Kind;
+  if (result.range) return put_range_result(out, *result.range, result.kind == Kind::get);
   const bool needs_key = result.kind == Kind::get || result.kind == Kind::remove;
   const bool has_value = result.kind == Kind::get || result.kind == Kind::add;
   if (needs_key && !result.existed) {

@@ -41,6 +41,9 @@ class ShardChanges final : public ChangeSource {
       event.state.key = std::move(change.key);
       event.state.exists = change.exists;
       event.state.etag = strong::format_revision(change.etag);
+      if (change.value)
+        event.state.values.push_back({std::move(change.value->bytes),
+                                      std::move(change.value->content_type), event.state.etag});
       event.id = std::move(change.cursor);
     }
     co_return batch;

@@ -85,6 +85,18 @@ void hold_bucket_fields(Io& io, Body& body) {
   io.number(body.release);
 }
 
+template <class Io, class Body>
+void plan_fields(Io& io, Body& body) {
+  io.fixed64(body.hash);
+  owners_fields(io, body.target);
+}
+
+template <class Io, class Body>
+void close_boots_fields(Io& io, Body& body) {
+  io.number(body.sealed);
+  digests_fields(io, body.digests);
+}
+
 template <class Kind>
 constexpr bool is_strong_command =
     std::is_same_v<Kind, CreateStrong> || std::is_same_v<Kind, ReportShard> ||
@@ -139,8 +151,7 @@ void body_fields(Io& io, Body& body) {
     io.number(body.node);
     io.text(body.zone, StateLimits::name_bytes);
   } else if constexpr (std::is_same_v<Kind, CommitPlan>) {
-    io.fixed64(body.hash);
-    owners_fields(io, body.target);
+    plan_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, StartArcs> || std::is_same_v<Kind, FinishArcs>) {
     arcs_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, Covered>) {
@@ -163,8 +174,7 @@ void body_fields(Io& io, Body& body) {
   } else if constexpr (std::is_same_v<Kind, SetFeatureLevel>) {
     io.number(body.level);
   } else if constexpr (std::is_same_v<Kind, CloseBoots>) {
-    io.number(body.sealed);
-    digests_fields(io, body.digests);
+    close_boots_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, CloseNames>) {
     names_fields(io, body);
   } else if constexpr (std::is_same_v<Kind, ForgetNames>) {

@@ -134,8 +134,9 @@ void LeaseServer::ended(CallHandle call, EndedCall request) {
     return term_.calls.respond(
         call, Failure{FailureCode::overloaded,
                       "the keys of many ended leases are still being deleted; retry shortly"});
-  // The end of another lease, or a renewal, need not have committed.
-  term_.calls.respond_read(call, ended.ids.empty() ? 0 : term_.journal.last(), std::move(ended));
+  // If none has ended, the response depends on no pending write.
+  const Ticket seen = ended.ids.empty() ? 0 : term_.journal.last();
+  term_.calls.respond_read(call, seen, std::move(ended));
 }
 
 void LeaseServer::expire() {

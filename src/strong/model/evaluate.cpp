@@ -196,6 +196,7 @@ class TxnRun {
       value.meta.clear();
     });
     if (operation.kind == Operation::Kind::remove) range.etag = 0;
+    range.keys_only = operation.keys_only;
     const bool existed = range.count > 0;
     return {operation.kind, existed, {}, std::move(range)};
   }

@@ -38,7 +38,7 @@ void fields(auto& io, Txn& v) {
 void fields(auto& io, Value& v) {
   io(v.etag, v.bytes, v.content_type, v.meta, v.modified, v.ttl_ms, v.lease);
 }
-void fields(auto& io, RangeResult& v) { io(v.count, v.etag, v.items); }
+void fields(auto& io, RangeResult& v) { io(v.count, v.etag, v.items, v.keys_only); }
 void fields(auto& io, OperationResult& v) {
   io(v.kind, v.existed, v.value);
   io.added(v.range);

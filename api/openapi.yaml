@@ -515,6 +515,18 @@ paths:
                   nodes: { type: integer, description: The number of nodes that own data. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
+                  last_backup:
+                    type: object
+                    description: The last successful backup; absent if none is recorded. GET /v1/overview has it too.
+                    required: [id, destination, started, finished, age_seconds, keys, bytes]
+                    properties:
+                      id: { type: string }
+                      destination: { type: string }
+                      started: { type: string, description: RFC 3339. }
+                      finished: { type: string, description: RFC 3339. }
+                      age_seconds: { type: integer, description: Since it finished. }
+                      keys: { type: integer }
+                      bytes: { type: integer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/era:
@@ -534,6 +546,39 @@ paths:
                 above: { type: integer, minimum: 0, maximum: 1048574 }
       responses:
         "204": { description: The cluster's era is at least this one. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/last:
+    put:
+      operationId: put_last_backup
+      tags: [backup]
+      summary: Record a successful backup of all buckets
+      description: Replaces the previous record. Do not record a backup of only some buckets, which would hide that full backups have stopped. Needs feature level 3.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, destination, started_us, finished_us, keys, bytes]
+              properties:
+                id: { type: string, description: "1 to 128 bytes, without control characters." }
+                destination: { type: string, description: "1 to 512 bytes, without control characters or credentials." }
+                started_us: { type: integer, minimum: 0, description: "By the cluster's clock, which is time_us of GET /v1/backup. A time in the future is recorded as the present." }
+                finished_us: { type: integer, minimum: 0, description: "Likewise, and not before started_us." }
+                keys: { type: integer, minimum: 0 }
+                bytes: { type: integer, minimum: 0 }
+      responses:
+        "204": { description: The backup is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_last_backup
+      tags: [backup]
+      summary: Clear the record of the last backup
+      description: Its age is not monitored until another backup is recorded. No backup is deleted. Needs feature level 3.
+      responses:
+        "204": { description: No backup is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/buckets:

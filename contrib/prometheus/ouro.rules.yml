@@ -210,3 +210,14 @@ groups:
         annotations:
           summary: "A shard led by {{ $labels.instance }} has more than 4 GiB"
           fix: "Delete keys, or copy the bucket into one with more shards"
+
+  - name: ouro-backups
+    rules:
+      # Eight days allow for weekly backups. With daily ones, two days are enough.
+      - alert: OuroBackupOld
+        expr: time() - max by (job) (ouro_backup_last_success_timestamp_seconds) > 8 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last successful backup is {{ $value | humanizeDuration }} old"
+          fix: "Check the backup job. If backups ended on purpose, run ouro api DELETE /v1/backup/last"

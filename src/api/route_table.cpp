@@ -91,6 +91,8 @@ constexpr std::array table{
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove", restore_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
+    Route{put, "/v1/backup/last", backup_users, put_last_backup, "", operator_body_max},
+    Route{del, "/v1/backup/last", backup_users, delete_last_backup},
 
     Route{get, "/v1/ring", allow::any_grant, get_ring},
     Route{get, "/v1/ring/locate/{bucket}/{key}", allow::bucket_member, get_place},

@@ -71,6 +71,7 @@ cli_units = {
     'backup/backup_commands.cpp',
     'backup/backup_report.cpp',
     'backup/destination.cpp',
+    'backup/last_backup.cpp',
     'backup/process_environment.cpp',
     'demo/demo.cpp',
     'demo/demo_load.cpp',

@@ -24,6 +24,7 @@ cluster_units = {
     'steward.cpp',
     'apply/apply.cpp',
     'apply/apply_access.cpp',
+    'apply/apply_backup.cpp',
     'apply/apply_boots.cpp',
     'apply/apply_buckets.cpp',
     'apply/apply_change.cpp',

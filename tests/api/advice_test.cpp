@@ -47,6 +47,16 @@ TEST_CASE("a node that is short of descriptors or connections is named, with a r
   CHECK(said(situation, "connection_limit").text.starts_with("n2 "));
 }
 
+TEST_CASE("a backup is old only after more than a week, and leaves the cluster healthy") {
+  Situation situation = healthy();
+  situation.last_backup = LastBackup{"/mnt/backups", std::chrono::days(8)};
+  CHECK(advise(situation).empty());
+  situation.last_backup->age += 1s;
+  CHECK(said(situation, "backup_old")
+            .text.starts_with("the last backup, to /mnt/backups, finished 8 days ago"));
+  CHECK(judge(situation, advise(situation)).status == "healthy");
+}
+
 TEST_CASE("broken links are named with their relay, and counted beyond ten") {
   Situation situation = healthy();
   situation.broken_links.push_back({"n1", "n3", "n2"});

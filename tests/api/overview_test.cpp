@@ -71,6 +71,18 @@ TEST_CASE("the overview has each node's own numbers, and null for those that did
   CHECK(seen["nodes"][1]["ops"].is_null());
 }
 
+TEST_CASE("the overview has the age of a recorded backup, which is never negative") {
+  Scene scene;
+  CHECK_FALSE(scene.document().contains("last_backup"));
+  cluster::State state = *scene.parts.state;
+  state.last_backup = cluster::BackupRecord{"id", "/mnt/backups", 1'000'000, 5'000'000, 3, 4};
+  scene.parts.state = std::make_shared<const cluster::State>(state);
+  scene.parts.wall = 65'000'000;
+  CHECK(scene.document()["last_backup"]["age_seconds"] == 60);
+  scene.parts.wall = 2'000'000;
+  CHECK(scene.document()["last_backup"]["age_seconds"] == 0);
+}
+
 TEST_CASE("hints of all nodes add up by target; the oldest counts") {
   const json hints = Scene().document()["hints"];
   CHECK(hints["count"] == 7);

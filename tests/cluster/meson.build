@@ -31,5 +31,6 @@ suites += {'cluster': [
     'apply_node_keys_test.cpp',
     'apply_access_test.cpp',
     'apply_strong_test.cpp',
+    'apply_backup_test.cpp',
     'zone_round_trips_test.cpp',
   ), [cluster, sim]]}

@@ -220,7 +220,8 @@ TEST_CASE("a command that older nodes could not read waits for the cluster's fea
   constexpr std::size_t level_1_kinds = 24;
   for (const CommandBody& body : every_command()) {
     CHECK(check_level(command(body), 1).has_value() == (body.index() < level_1_kinds));
-    CHECK(check_level(command(body), 2).has_value());
+    CHECK(check_level(command(body), 2).has_value() != std::holds_alternative<RecordBackup>(body));
+    CHECK(check_level(command(body), 3).has_value());
   }
   const Status refused = check_level(command(SealBoots{}), 0);
   REQUIRE(refused.has_error());

@@ -43,6 +43,7 @@ class Commands {
       case 7:
         return StageZone{node, any_zone()};
       case 8:
+        if (random_.one_in(3)) return any_backup();
         return Unstage{node};
       case 9:
         return random_.one_in(3) ? CommandBody(ForgetLost{{node}, random_.one_in(2)})
@@ -157,6 +158,11 @@ class Commands {
     properties.w = static_cast<unsigned>(random_.below(3));
     return properties;
   }
+  CommandBody any_backup() {
+    if (random_.one_in(4)) return RecordBackup();
+    return RecordBackup{{std::string(random_.below(4), 'i'), "/backups", random_.below(2),
+                         random_.below(4), random_.next(), random_.next(), random_.one_in(8)}};
+  }
   CommandBody any_register(const State& state, NodeId node) {
     const Member* known = member(state, node);
     const std::uint64_t instance = known != nullptr ? known->instance : 1 + random_.below(50);
@@ -212,6 +218,7 @@ void run(std::uint64_t seed, int steps, Tally& tally) {
       REQUIRE(restored.has_value());
       replica = *std::move(restored);
     }
+    REQUIRE(replica.last_backup == state.last_backup);
 
     const bool changed = applied && applied->changed;
     ++(changed ? tally.carried_out : tally.refused)[kind];
@@ -233,11 +240,11 @@ TEST_CASE("no order of commands makes a state that contradicts itself") {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed, 300, tally);
   // Every kind was both carried out and refused, or the model is blind.
   for (const char* kind :
-       {"join",         "register",    "stage_leave",       "stage_replace", "stage_weight",
-        "stage_zone",   "unstage",     "commit_plan",       "start_arcs",    "covered",
-        "finish_arcs",  "abort",       "forget_lost",       "set_bucket",    "drop_bucket",
-        "set_defaults", "double_arcs", "set_feature_level", "seal_boots",    "close_boots",
-        "set_node_key"}) {
+       {"join",         "register",     "stage_leave",       "stage_replace", "stage_weight",
+        "stage_zone",   "unstage",      "commit_plan",       "start_arcs",    "covered",
+        "finish_arcs",  "abort",        "forget_lost",       "set_bucket",    "drop_bucket",
+        "set_defaults", "double_arcs",  "set_feature_level", "seal_boots",    "close_boots",
+        "set_node_key", "record_backup"}) {
     CAPTURE(kind);
     CHECK(tally.carried_out[kind] > 0);
     if (std::string(kind) != "double_arcs") CHECK(tally.refused[kind] > 0);

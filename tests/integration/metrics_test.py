@@ -32,6 +32,10 @@ class Reference(ClusterTest):
         def metrics():
             return self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
 
+        folder = pathlib.Path(self.temporary)
+        created = cluster.run_ouro("backup", "create", folder / "backups", "--allow-unencrypted",
+                                   *self.cluster.cli_flags())
+        self.assertEqual(created.returncode, 0, created.stderr)
         # These two have no samples until background work has produced them.
         for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes"):
             cluster.wait_until(lambda: sample in metrics(), WAIT_SECONDS, f"{sample.strip()} has a sample")

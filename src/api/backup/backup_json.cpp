@@ -4,20 +4,24 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
 #include "api/http/text.hpp"
+#include "api/monitoring/overview/last_backup_json.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::api {
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
                              const std::vector<std::string>& unreachable) {
-  return dump_json(Json{{"cluster", hex16(view.cluster())},
-                        {"founding", hex16(state.founding_id)},
-                        {"time_us", now},
-                        {"era", state.era},
-                        {"nodes", state.table.seats.size()},
-                        {"feature_level", view.feature_level()},
-                        {"unreachable", unreachable}});
+  Json document{{"cluster", hex16(view.cluster())},
+                {"founding", hex16(state.founding_id)},
+                {"time_us", now},
+                {"era", state.era},
+                {"nodes", state.table.seats.size()},
+                {"feature_level", view.feature_level()},
+                {"unreachable", unreachable}};
+  if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
+  return dump_json(document);
 }
 
 std::string bucket_names_json(const kv::BucketNames& page) {
@@ -44,6 +48,20 @@ Checked<std::uint64_t> parse_era_request(std::string_view body) {
   const std::uint64_t above = reader.number("above");
   if (auto problem = reader.problem()) return *std::move(problem);
   return above;
+}
+
+Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now) {
+  JsonReader reader(body);
+  cluster::BackupRecord backup{.id = reader.text("id"),
+                               .destination = reader.text("destination"),
+                               .started_us = std::min(reader.number("started_us"), now),
+                               .finished_us = std::min(reader.number("finished_us"), now),
+                               .keys = reader.number("keys"),
+                               .bytes = reader.number("bytes")};
+  // To the metadata, an empty record means that the last one is to be cleared.
+  if (backup.id.empty()) reader.fail(R"("id" must not be empty)");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return backup;
 }
 
 }  // namespace ouro::api

@@ -29,4 +29,7 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
 /// {"above":N}. Problem: bad_body.
 Checked<std::uint64_t> parse_era_request(std::string_view body);
 
+/// The body of PUT /v1/backup/last. Times after `now` become `now`. Problem: bad_body.
+Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now);
+
 }  // namespace ouro::api

@@ -21,6 +21,8 @@ namespace ouro::api {
 namespace {
 
 constexpr Duration backup_request_time = std::chrono::seconds(30);
+/// Less than the command line's default timeout, so that it receives the reason for a failure.
+constexpr Duration backup_record_time = std::chrono::seconds(8);
 
 struct BackupQuery {
   kv::RangeRead range{};
@@ -110,6 +112,20 @@ Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket,
   if (shards)
     for (const strong::ShardStatus& shard : *shards) bytes += shard.bytes.value_or(0);
   co_return bytes;
+}
+
+/// Commits a change of the metadata, and responds with 204 once this node has applied it.
+Task<HttpResponse> commit_backup_command(const Call& call, cluster::CommandBody command,
+                                         Duration timeout) {
+  const Services& with = call.services;
+  const Instant deadline = with.clock.now() + timeout;
+  Task<Result<cluster::Applied>> committing =
+      with.administration.carry_out(std::move(command), origin_of(call), deadline);
+  const Result<cluster::Applied> applied = co_await std::move(committing);
+  if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
+  call.caller.describe_change(applied->what);
+  co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
+  co_return new_response(204, call.asked);
 }
 
 /// Handlers in tests can be without a store.
@@ -212,20 +228,25 @@ Task<HttpResponse> post_backup_records(Call call) {
 }
 
 Task<HttpResponse> post_backup_era(Call call) {
-  const Services& with = call.services;
   const Checked<std::uint64_t> above = parse_era_request(call.request.body.view());
   if (!above) co_return problem_response(above.error(), call.asked);
-  const Instant deadline = with.clock.now() + backup_request_time;
   // Saturates, so that the metadata rejects a number that is too large.
   cluster::CommandBody command = cluster::RaiseEra{static_cast<cluster::Era>(
       std::min<std::uint64_t>(*above, std::numeric_limits<cluster::Era>::max()))};
-  Task<Result<cluster::Applied>> raising =
-      with.administration.carry_out(std::move(command), origin_of(call), deadline);
-  const Result<cluster::Applied> applied = co_await std::move(raising);
-  if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
-  call.caller.describe_change(applied->what);
-  co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
-  co_return new_response(204, call.asked);
+  co_return co_await commit_backup_command(call, std::move(command), backup_request_time);
+}
+
+Task<HttpResponse> put_last_backup(Call call) {
+  Checked<cluster::BackupRecord> backup =
+      parse_last_backup(call.request.body.view(), call.services.clock.wall());
+  if (!backup) co_return problem_response(backup.error(), call.asked);
+  cluster::CommandBody command = cluster::RecordBackup{*std::move(backup)};
+  co_return co_await commit_backup_command(call, std::move(command), backup_record_time);
+}
+
+Task<HttpResponse> delete_last_backup(Call call) {
+  cluster::CommandBody command = cluster::RecordBackup();
+  co_return co_await commit_backup_command(call, std::move(command), backup_record_time);
 }
 
 }  // namespace ouro::api

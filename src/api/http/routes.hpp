@@ -34,6 +34,8 @@ Task<HttpResponse> get_backup_bucket(Call call);
 Task<HttpResponse> get_backup_records(Call call);
 Task<HttpResponse> post_backup_records(Call call);
 Task<HttpResponse> post_backup_era(Call call);
+Task<HttpResponse> put_last_backup(Call call);
+Task<HttpResponse> delete_last_backup(Call call);
 
 // strong/strong_call.cpp: whether the routes above pass a call on to those below.
 bool is_strong_bucket(const Services& services, std::string_view bucket);

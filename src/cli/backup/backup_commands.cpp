@@ -3,6 +3,7 @@
 #include "backup/http_cluster.hpp"
 #include "cli/backup/backup_report.hpp"
 #include "cli/backup/destination.hpp"
+#include "cli/backup/last_backup.hpp"
 #include "cli/backup/process_environment.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/master_keys.hpp"
@@ -80,13 +81,18 @@ int run_backup_create(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   arguments.create.workers = arguments.workers;
-  return run_on_destination(
+  std::optional<backup::Summary> created;
+  const int code = run_on_destination(
       arguments,
       [&](backup::Repository& repository, ProcessEnvironment&) -> Result<backup::CreateReport> {
         if (!arguments.key_file.empty() && repository.active_key() == nullptr)
           return Error{ErrorCode::invalid_argument, "the key file has no key for encrypting"};
-        return backup::create_backup(**cluster, repository, arguments.create);
+        auto report = backup::create_backup(**cluster, repository, arguments.create);
+        if (report) created = report->summary;
+        return report;
       });
+  if (created) record_last_backup(arguments.reach, *created, arguments.destination.destination);
+  return code;
 }
 
 int run_backup_restore(BackupArguments& arguments) {

@@ -7,6 +7,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/tar.hpp"
+#include "cli/terminal_text.hpp"
 #include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
@@ -52,6 +53,17 @@ void look_at_access(client::Client& client, const Reach& reach, Findings& findin
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
+/// A recent backup. An old one is in the cluster's advice.
+void look_at_backup(const Json& overview, Findings& findings) {
+  const Json backup = overview.value("last_backup", Json());
+  if (!backup.is_object()) return;
+  for (const Json& advice : overview.value("advice", Json::array()))
+    if (advice.value("code", "") == "backup_old") return;
+  findings.push_back({Grade::fine, fmt::format("the last backup, to {}, finished {} ago",
+                                               escaped(backup.value("destination", "")),
+                                               duration_text(backup.value("age_seconds", 0.0)))});
+}
+
 /// What the cluster itself advises.
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
@@ -73,6 +85,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     findings.push_back(
         {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
          advice.value("text", ""), advice.value("fix", "")});
+  look_at_backup(overview, findings);
   look_at_access(client, reach, findings);
   look_at_encryption(client, reach, findings);
 }

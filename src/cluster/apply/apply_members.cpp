@@ -263,20 +263,6 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
   return applied;
 }
 
-Result<Applied> carry_out(State& state, const RecordBackup& record, const Origin& /*origin*/) {
-  const BackupRecord& backup = record.backup;
-  if (backup.id.empty() || backup.id.size() > StateLimits::backup_id_bytes ||
-      backup.destination.size() > StateLimits::backup_destination_bytes)
-    return invalid("a backup needs an id of up to " + std::to_string(StateLimits::backup_id_bytes) +
-                   " bytes and a destination of up to " +
-                   std::to_string(StateLimits::backup_destination_bytes) + " bytes");
-  std::string what = "backup " + backup.id + " succeeded";
-  if (state.last_backup == backup) return already(state, std::move(what));
-  begin(state);
-  state.last_backup = backup;
-  return untold(state, std::move(what));
-}
-
 Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin) {
   if (const Status checked = check_member(state, set.node); !checked) return checked.error();
   if (state.members.at(set.node).lost) return gave_up(state, set.node);

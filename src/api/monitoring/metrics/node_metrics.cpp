@@ -47,6 +47,10 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.sample(number(view->epoch()));
   out.gauge("ouro_peers_relayed", "Members that this node reaches only through another member.");
   out.sample(number(instruments.routes().size()));
+  const auto state = instruments.administration.state();
+  out.gauge("ouro_backup_last_success_timestamp_seconds",
+            "When the cluster's last successful backup finished; absent if none is recorded.");
+  if (state->last_backup) out.sample(number(state->last_backup->finished_us) / 1e6);
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

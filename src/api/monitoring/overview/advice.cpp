@@ -15,6 +15,8 @@ using namespace std::chrono_literals;
 
 constexpr Duration silent_long = 10min;
 constexpr Duration hint_old = 1h;
+/// Allows for weekly backups. The alert OuroBackupOld has the same threshold.
+constexpr Duration backup_old = std::chrono::days(8);
 constexpr Duration clock_off = 500ms;
 constexpr double disk_low = 0.15, disk_nearly_full = 0.05;
 constexpr double load_high = 1.25, load_low = 0.75;
@@ -60,6 +62,7 @@ class Rules {
       limits(node);
     }
     hints();
+    backup();
     versions();
     topology();
     std::ranges::stable_sort(found_, std::ranges::greater{}, &Advice::severity);
@@ -251,6 +254,17 @@ class Rules {
       say(Severity::warning, "hints_old",
           fmt::format("the oldest hint has been pending for {}", words(now_.oldest_hint)),
           "ouro hints list");
+  }
+
+  // Only information, because the cluster is not degraded: scripts wait for the status "healthy".
+  void backup() {
+    if (!now_.last_backup || now_.last_backup->age <= backup_old) return;
+    say(Severity::info, "backup_old",
+        fmt::format(
+            "the last backup, to {}, finished {} ago: take a new one and check its schedule, "
+            "or clear the record with ouro api DELETE /v1/backup/last",
+            now_.last_backup->destination, words(now_.last_backup->age)),
+        "ouro backup create DEST");
   }
 
   void versions() {

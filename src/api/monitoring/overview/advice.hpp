@@ -57,6 +57,11 @@ struct BrokenLink {
   std::string via;  ///< A member that relays between them.
 };
 
+struct LastBackup {
+  std::string destination;
+  Duration age{};
+};
+
 struct Situation {
   std::vector<NodeSituation> nodes;
   ArcHealth arcs;
@@ -73,6 +78,7 @@ struct Situation {
   cluster::UnmetQuorums oversized_quorums{};    ///< Larger than the number of replicas.
   cluster::UnmetQuorums unreachable_quorums{};  ///< Larger than the number that are up.
   std::vector<BrokenLink> broken_links{};       ///< Each pair once.
+  std::optional<LastBackup> last_backup{};
 };
 
 /// The most urgent first.

@@ -3,6 +3,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
+#include "api/monitoring/overview/last_backup_json.hpp"
 #include "cluster/state/arc_lists.hpp"
 
 #include <algorithm>
@@ -82,25 +83,30 @@ class Overview {
     if (state.change) look_at_change();
     for (const auto& [ends, via] : relays_)
       now_.broken_links.push_back({ends.first, ends.second, via});
+    if (const auto& backup = state.last_backup)
+      now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
 
     const std::vector<Advice> advice = advise(now_);
     const Verdict verdict = judge(now_, advice);
     const cluster::Node* const self = parts_.view->node(parts_.self);
-    return dump_json(Json{{"cluster", hex16(parts_.view->cluster())},
-                          {"self", self != nullptr ? self->name : ""},
-                          {"epoch", parts_.view->epoch()},
-                          {"as_of", rfc3339(parts_.wall)},
-                          {"health", {{"status", verdict.status}, {"sentence", verdict.sentence}}},
-                          {"arcs",
-                           {{"total", now_.arcs.total},
-                            {"full", now_.arcs.full},
-                            {"quorum", now_.arcs.quorum},
-                            {"unavailable", now_.arcs.unavailable}}},
-                          {"nodes", std::move(nodes)},
-                          {"broken_links", broken_links()},
-                          {"hints", hints()},
-                          {"transfers", transfers()},
-                          {"advice", advice_entries(advice)}});
+    Json document{{"cluster", hex16(parts_.view->cluster())},
+                  {"self", self != nullptr ? self->name : ""},
+                  {"epoch", parts_.view->epoch()},
+                  {"as_of", rfc3339(parts_.wall)},
+                  {"health", {{"status", verdict.status}, {"sentence", verdict.sentence}}},
+                  {"arcs",
+                   {{"total", now_.arcs.total},
+                    {"full", now_.arcs.full},
+                    {"quorum", now_.arcs.quorum},
+                    {"unavailable", now_.arcs.unavailable}}},
+                  {"nodes", std::move(nodes)},
+                  {"broken_links", broken_links()},
+                  {"hints", hints()},
+                  {"transfers", transfers()},
+                  {"advice", advice_entries(advice)}};
+    if (state.last_backup)
+      document["last_backup"] = last_backup_json(*state.last_backup, parts_.wall);
+    return dump_json(document);
   }
 
  private:

@@ -64,6 +64,23 @@ class Service:
         return code
 
 
+def run_backup_service(root):
+    """Runs the commands of ouro-backup.service as systemd would, up to the first that fails."""
+    lines = root.file("/lib/systemd/system/ouro-backup.service").read_text().splitlines()
+    service = dict(line.split("=", 1) for line in lines if "=" in line)
+    variables = dict(re.findall(r"^(\w+)=(.*)$", root.file(service["EnvironmentFile"]).read_text(), re.M))
+
+    def expand(word):
+        if word.startswith("${"):
+            return [variables.get(word[2:-1], "")]
+        return shlex.split(variables.get(word[1:], "")) if word.startswith("$") else [word]
+
+    commands = [[part for word in line.removeprefix("ExecStart=").split() for part in expand(word)]
+                for line in lines if line.startswith("ExecStart=")]
+    return root.shell("\n".join(map(shlex.join, commands)), check=False, environment=variables,
+                      user=f"{service['User']}:{service['Group']}")
+
+
 class Package(unittest.TestCase):
     def installed(self, layers):
         root = Root(layers, Host())
@@ -86,6 +103,30 @@ class Package(unittest.TestCase):
         self.assertEqual(root.shell("systemctl is-enabled ouro", check=False).stdout, "disabled\n")
         self.assertEqual(root.shell("stat -c '%U %a' /var/lib/ouro; ls -A /var/lib/ouro").stdout, "ouro 700\n")
 
+    def test_the_backup_units_are_valid_hardened_and_not_enabled(self):
+        root = self.installed(tools())
+        verified = root.shell("systemd-analyze verify /lib/systemd/system/ouro-backup.{service,timer}")
+        self.assertEqual(verified.stdout + verified.stderr, "")
+        root.shell("systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/ouro-backup.service")
+        self.assertEqual(root.shell("systemctl is-enabled ouro-backup.timer", check=False).stdout, "disabled\n")
+
+    def test_the_backup_service_fails_until_it_is_configured_and_then_creates_and_prunes(self):
+        root = self.installed(tools())
+        service = Service(root)
+        self.addCleanup(service.stop)
+        service.wait_for("serves")
+        root.shell("ouro put cities faro PT; install -d -o ouro /var/backups/ouro")
+        unconfigured = run_backup_service(root)
+        self.assertEqual(unconfigured.returncode, 2)
+        self.assertIn("destination", unconfigured.stderr)
+        root.shell("printf '%s\\n' DESTINATION=/var/backups/ouro 'RETENTION=--keep 2' >> /etc/ouro/backup.env")
+        for _ in range(3):
+            done = run_backup_service(root)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        backups = json.loads(root.shell("ouro backup list /var/backups/ouro --json").stdout)["backups"]
+        self.assertEqual([backup["id"][:6] for backup in backups], ["000002", "000003"])
+        self.assertIn("the last backup, to /var/backups/ouro,", root.shell("ouro doctor", check=False).stdout)
+
     def test_an_ordinary_user_can_follow_the_readme(self):
         root = self.installed(tools())
         self.assertIn("data_dir", root.shell("man ouro.toml", user="nobody:nogroup").stdout)
@@ -94,10 +135,12 @@ class Package(unittest.TestCase):
     def test_the_configuration_survives_an_upgrade_and_the_data_a_purge(self):
         root = self.installed(tools())
         root.shell("echo 'loops = 1' >> /etc/ouro/ouro.toml; touch /etc/ouro/master.key; systemctl enable ouro")
+        root.shell("echo DESTINATION=/mnt/b >> /etc/ouro/backup.env; systemctl enable ouro-backup.timer")
         service = Service(root)
         service.wait_for("serves")
         root.shell("ouro put cities faro PT")
         root.shell("dpkg -i /tmp/ouro.deb; grep -x 'loops = 1' /etc/ouro/ouro.toml; systemctl is-enabled ouro")
+        root.shell("grep -x DESTINATION=/mnt/b /etc/ouro/backup.env; systemctl is-enabled ouro-backup.timer")
         self.assertEqual(service.stop(), 0)
         root.shell("dpkg --remove ouro; test ! -e /usr/bin/ouro; test -e /etc/ouro/ouro.toml")
         root.shell("dpkg --purge ouro; test ! -e /etc/ouro/ouro.toml; test -e /etc/ouro/master.key")
@@ -113,6 +156,7 @@ class Package(unittest.TestCase):
         root.mount(sandbox.build_packages(), "/mnt", read_only=True)
         root.shell(sandbox.code_blocks("installation.md", "Tarball")[0], directory="/mnt")
         root.shell("id ouro; ouro config check /etc/ouro/ouro.toml; systemd-analyze verify ouro.service")
+        root.shell("test -e /etc/ouro/backup.env; systemd-analyze verify ouro-backup.service ouro-backup.timer")
         sandbox.walk_through_readme(root, "/usr/local/bin/ouro")
 
 

@@ -49,6 +49,28 @@ describe('the dashboard', () => {
     await page.close();
   });
 
+  it('shows the age of the last backup while one is recorded', async () => {
+    const page = await open();
+    await healthy(page);
+    const line = page.getByRole('listitem').filter({ hasText: /^Last backup/ });
+    assert.equal(await line.count(), 0);
+    const destination = `${demo.folder}/<b>backups`;
+    demo.ouro('backup', 'create', destination, '--node', demo.nodes[0]);
+    await line.getByText(`to ${destination}`).waitFor();
+    assert.match(await line.innerText(), /s ago: \d+ keys/);
+
+    const time = (Date.now() - 9.5 * 86_400_000) * 1000;
+    const body = JSON.stringify({ id: 'old', destination: `/${'long'.repeat(100)}`, started_us: time, finished_us: time, keys: 1, bytes: 1 });
+    assert.equal((await demo.ask('/v1/backup/last', { method: 'PUT', body })).status, 204);
+    await line.getByText(/^9 d \d+ h ago/).waitFor();
+    await page.getByRole('list', { name: 'Advice' }).getByText('finished 9 days ago').waitFor();
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'a long destination wraps');
+
+    assert.equal((await demo.ask('/v1/backup/last', { method: 'DELETE' })).status, 204);
+    await line.waitFor({ state: 'detached' });
+    await page.close();
+  });
+
   it('locates keys as the command does', async () => {
     const page = await open('ring');
     for (const key of ['lisbon', 'porto', 'some/other key']) {

@@ -226,6 +226,7 @@ export interface Overview {
   hints?: { count: number; bytes: number; oldest_seconds: number; targets: Record<string, { count: number; bytes: number }> };
   transfers?: { arcs: number; bytes: number | null; remaining_seconds: number | null };
   advice?: Advice[];
+  last_backup?: { id: string; destination: string; started: string; finished: string; age_seconds: number; keys: number; bytes: number };
 }
 
 /** One thing that happened. */

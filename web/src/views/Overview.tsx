@@ -103,7 +103,7 @@ export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; who
   );
 }
 
-function Owed({ hints, transfers }: Pick<Document, 'hints' | 'transfers'>) {
+function Owed({ hints, transfers, last_backup: backup }: Pick<Document, 'hints' | 'transfers' | 'last_backup'>) {
   const targets = Object.entries(hints?.targets ?? {}).filter(([, target]) => target.count > 0);
   return (
     <ul class="facts">
@@ -117,6 +117,11 @@ function Owed({ hints, transfers }: Pick<Document, 'hints' | 'transfers'>) {
           <><b>{plural(transfers.arcs, 'arc')}</b> in transit{!!transfers.bytes && `, ${bytes(transfers.bytes)} copied`}{transfers.remaining_seconds != null && `, about ${duration(transfers.remaining_seconds)} left`}.</>
         )} <a href={href('transfers')}>Transfers</a>
       </li>
+      {backup && (
+        <li title={backup.id}>
+          Last backup <b>{duration(backup.age_seconds)} ago</b>: {plural(backup.keys, 'key')} ({bytes(backup.bytes)}) to {backup.destination}
+        </li>
+      )}
     </ul>
   );
 }
@@ -159,7 +164,7 @@ export function Overview() {
         </h1>
         <Arcs arcs={document.arcs} />
         <Advisor advice={advice} />
-        <Owed hints={document.hints} transfers={document.transfers} />
+        <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
       </div>
       <SmallRing nodes={nodes} />
       <Traffic moments={live.value.moments.slice(-300)} facts={live.value.facts} />

@@ -55,8 +55,8 @@ constexpr std::array table{
           "prefix since feed timeout values"},
 
     Route{post, "/v1/txn/{bucket}",
-          allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}), run_txn, "timeout",
-          txn_body_max, "Idempotency-Key"},
+          allow::checked_by_handler({Verb::read, Verb::write, Verb::remove, Verb::list}), run_txn,
+          "timeout", txn_body_max, "Idempotency-Key"},
     Route{post, "/v1/leases/{bucket}", allow::checked_by_handler(Verb::lock), grant_lease,
           "timeout", coordination_body_max},
     Route{put, "/v1/leases/{bucket}/{key}", lease_users.unmetered(), renew_lease, "timeout", 0,

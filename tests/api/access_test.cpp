@@ -113,7 +113,7 @@ Users expected_users(const Route& route, const Users& everybody) {
   Users granted = everybody;
   granted.erase("nobody");
   if (route.selector == "add") return {"admin", "writer"};
-  if (path.starts_with("/v1/txn/")) return {"admin", "reader", "writer", "deleter"};
+  if (path.starts_with("/v1/txn/")) return {"admin", "reader", "writer", "deleter", "lister"};
   if (path == "/v1/leases/{bucket}/{key}") return {"admin", "locker", "operator", "owner"};
   if (path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/")) return {"admin", "locker"};
   if (path == "/v1/shards/{bucket}/recover") return {"admin", "operator", "owner"};

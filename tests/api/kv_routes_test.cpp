@@ -56,6 +56,15 @@ TEST_CASE("all terms of a write reach the coordinator") {
   CHECK(code_of(put(bench, "x", {{"Ouro-TTL", "1m"}})) == "bad_ttl");
 }
 
+TEST_CASE("Ouro-TTL: keep reaches the coordinator in place of a TTL") {
+  Bench bench;
+  put(bench, "x", {{"Ouro-TTL", "keep"}});
+  REQUIRE(bench.coordinator.had_put.has_value());
+  CHECK(bench.coordinator.had_put->terms.keep_ttl);
+  CHECK_FALSE(bench.coordinator.had_put->ttl_seconds.has_value());
+  CHECK(code_of(put(bench, "x", {{"Ouro-TTL", "keeps"}})) == "bad_ttl");
+}
+
 TEST_CASE("a packed value is kept unpacked") {
   for (const auto& [coding, bytes] : Fields{{"gzip", hello_gzip}, {"zstd", hello_zstd}}) {
     CAPTURE(coding);

@@ -46,6 +46,27 @@ TEST_CASE("a transaction is parsed with its fence and both branches") {
   CHECK(txn->otherwise.at(0).kind == Kind::remove);
 }
 
+TEST_CASE("a compare, a get and a delete take a range in place of a key") {
+  const strong::Txn txn = accepted(parse_txn(R"({
+      "compare":[{"prefix":"","op":"<","count":3}],
+      "then":[{"op":"get","start_base64":"/w==","keys_only":true},
+              {"op":"delete","prefix":"a/","end":"a/m"},{"op":"get","key":"a"}]})"));
+  const strong::Compare& compare = txn.compare.at(0);
+  CHECK((compare.range && compare.target == strong::Compare::Target::count && compare.number == 3));
+  CHECK((txn.then.at(0).range.value().start == "\xff" && txn.then.at(0).keys_only));
+  CHECK((txn.then.at(1).range.value().prefix == "a/" && txn.then.at(1).range->end == "a/m"));
+  CHECK_FALSE(txn.then.at(2).range.has_value());
+}
+
+TEST_CASE("every write takes a TTL, and only a put has to keep one") {
+  const strong::Txn txn = accepted(parse_txn(R"({"then":[
+      {"op":"add","key":"a","by":1,"ttl":60},{"op":"append","key":"a","value":"","ttl":"keep"},
+      {"op":"put","key":"a","value":"","ttl":"keep"}]})"));
+  CHECK(txn.then.at(0).ttl_seconds == 60U);
+  CHECK((!txn.then.at(1).keep_ttl && !txn.then.at(1).ttl_seconds));
+  CHECK((txn.then.at(2).keep_ttl && !txn.then.at(2).ttl_seconds));
+}
+
 TEST_CASE("a malformed transaction is a bad body") {
   for (const char* const body : {
            "",
@@ -64,7 +85,18 @@ TEST_CASE("a malformed transaction is a bad body") {
            R"({"then":[{"op":"put","key":"a","value_base64":"!"}]})",
            R"({"then":[{"op":"put","key":"a","value":"","content_type":"a\r\nb: c"}]})",
            R"({"then":[{"op":"put","key":"a","value":"","meta":{"a b":"c"}}]})",
-           R"({"then":[{"op":"append","key":"a","value":"","ttl":1}]})",
+           R"({"then":[{"op":"append","key":"a","value":"","ttl":"1"}]})",
+           R"({"then":[{"op":"get","key":"a","ttl":1}]})",
+           R"({"then":[{"op":"get","key":"a","keys_only":true}]})",
+           R"({"then":[{"op":"get","key":"a","prefix":"a"}]})",
+           R"({"then":[{"op":"get","start":"a","start_base64":"YQ=="}]})",
+           R"({"then":[{"op":"delete","prefix":null}]})",
+           R"({"then":[{"op":"delete","prefix":"a","keys_only":true}]})",
+           R"({"then":[{"op":"add","prefix":"a","by":1}]})",
+           R"({"compare":[{"prefix":"a"}]})",
+           R"({"compare":[{"prefix":"a","count":"1"}]})",
+           R"({"compare":[{"prefix":"a","count":1,"exists":true}]})",
+           R"({"compare":[{"prefix":"a","op":"<","etag":"1"}]})",
            R"({"then":[{"op":"add","key":"a","by":1.5}]})",
            R"({"then":[{"op":"add","key":"a","by":9223372036854775808}]})",
            R"({"compare":[{"key":"a"}]})",
@@ -108,6 +140,32 @@ TEST_CASE("If-Fence names one lock and one token") {
   for (const char* const text :
        {"", "job", "job:1", "lock=job", "lock=;token=1", "lock=a;token=1;token=2", "a=b;token=1"})
     CHECK(code_of(parse_fence(text)) == "bad_fence");
+}
+
+TEST_CASE("the name in If-Fence may itself end like a token") {
+  const std::string name = "a/b:0000100000000001", token = "0000100000000002";
+  for (const std::string& text : {name + ":" + token, "lock=" + name + ";token=" + token,
+                                  "token=" + token + ";lock=" + name}) {
+    const strong::Fence fence = accepted(parse_fence(text));
+    CHECK((fence.lock == name && fence.token == 0x100000000002));
+  }
+}
+
+TEST_CASE("the result of a range has a count, and that of a get also an ETag and items") {
+  const strong::Listed item{"k", {1, SharedBytes(std::string("v")), "a/b"}};
+  const strong::TxnResult result{true,
+                                 {},
+                                 {{Kind::get, true, {}, strong::RangeResult{1, 2, {item}}},
+                                  {Kind::get, true, {}, strong::RangeResult{1, 2, {item}, true}},
+                                  {Kind::remove, false, {}, strong::RangeResult{}}}};
+  CHECK(txn_result_json(result) ==
+        R"({"succeeded":true,"compared":[],"results":[)"
+        R"({"status":200,"count":1,"etag":"0000000000000002","items":[)"
+        R"({"key":"k","etag":"0000000000000001","value":"v","content_type":"a/b"}]},)"
+        R"({"status":200,"count":1,"etag":"0000000000000002","items":[)"
+        R"({"key":"k","etag":"0000000000000001","content_type":"a/b"}]},)"
+        R"({"status":200,"count":0}]})"
+        "\n");
 }
 
 TEST_CASE("a weak ETag counts for If-None-Match only") {

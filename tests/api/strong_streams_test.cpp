@@ -151,6 +151,15 @@ TEST_CASE("a strong watch that cannot learn of changes fails with quorum_not_met
   CHECK(nlohmann::json::parse(poll.body.view())["code"] == "quorum_not_met");
 }
 
+TEST_CASE("an unconfirmed expiry is a retryable 503 that applied nothing") {
+  StrongBench strong;
+  strong.service.pages = {strong::Failure{FailureCode::expiry_unconfirmed, "why"}};
+  const HttpResponse response = strong.get("/v1/kv/b");
+  const auto problem = nlohmann::json::parse(response.body.view());
+  CHECK((response.status == 503 && problem["code"] == "expiry_unconfirmed"));
+  CHECK((problem["retryable"] == true && problem["indeterminate"] == false));
+}
+
 TEST_CASE("a streamed list of a strong bucket waits out overload after its first page") {
   StrongBench strong;
   strong.service.pages = {strong::Listing{{{"a"}}, true, "after-a"},

@@ -82,6 +82,22 @@ TEST_CASE("a long poll answers with the next changes, or with none") {
   CHECK(bench.json("/v1/watch/users?feed=longpoll")["events"].empty());
 }
 
+TEST_CASE("an event has one value in its own fields, and siblings in a list") {
+  Bench bench;
+  const kv::FoundValue text{SharedBytes(std::string("x")), "a/b", "one"};
+  const kv::FoundValue binary{SharedBytes(std::string("\xff")), "c/d", "two"};
+  kv::ChangeEvent single{"ann", true, 1, "one", ""}, several{"bob", true, 2, "two", ""};
+  single.values = {text};
+  several.values = {binary, text};
+  bench.watcher.told->changes = {changes({single, several})};
+  CHECK(bench.json("/v1/watch/users?feed=longpoll&values=1")["events"] == Json::parse(R"([
+      {"event":"put","key":"ann","etag":"one","value":"x","content_type":"a/b"},
+      {"event":"put","key":"bob","etag":"two","siblings":2,"values":[
+          {"etag":"two","value_base64":"/w==","content_type":"c/d"},
+          {"etag":"one","value":"x","content_type":"a/b"}]}])"));
+  CHECK(bench.watcher.asked->values);
+}
+
 TEST_CASE("a watch that cannot be is refused") {
   Bench bench;
   CHECK(bench.json("/v1/watch/users?feed=carrier")["code"] == "bad_parameter");

@@ -25,7 +25,8 @@ strong::EtagList parse_etags(std::string_view list, bool weak) {
 }
 
 Checked<strong::Fence> parse_fence(std::string_view text) {
-  if (const std::size_t colon = text.rfind(':'); colon != std::string_view::npos)
+  // NAME:TOKEN. A name may have colons, but no '='.
+  if (const std::size_t colon = text.rfind(':'); colon != text.npos && text.find('=') == text.npos)
     if (const auto short_token = strong::parse_revision(text.substr(colon + 1)))
       return strong::Fence{std::string(text.substr(0, colon)), *short_token};
   std::optional<std::string_view> lock, token;

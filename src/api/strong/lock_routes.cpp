@@ -1,4 +1,4 @@
-// Leases and locks. The last segment of the path, a lease id or a lock name, is Call::name.key.
+// Leases and locks. The path after the bucket, a lease id or a lock name, is Call::name.key.
 #include "api/http/authorize.hpp"
 #include "api/http/location.hpp"
 #include "api/http/routes.hpp"

@@ -104,7 +104,7 @@ paths:
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
         - { name: Ouro-Lease, in: header, schema: { type: string }, description: "Strong buckets: attaches the key to this lease. A PUT without it detaches the key." }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" }, description: "Seconds until the value expires; 0 means never." }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until the value expires; 0 means never. With keep, a key that exists keeps its expiry, and a new one gets the bucket's TTL." }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
@@ -145,6 +145,7 @@ paths:
       description: The value is a decimal 64-bit signed integer, and an absent key counts as 0. Otherwise 409 not_a_number or overflow.
       parameters:
         - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+$" }, example: "-3" }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until the key expires, if this request creates it; 0 means never. A key that exists always keeps its expiry." }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
         - { $ref: "#/components/parameters/if_fence" }
@@ -199,7 +200,7 @@ paths:
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
-        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^[0-9]{1,10}$" } }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" } }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
       requestBody: { required: true, content: *bytes }
@@ -244,7 +245,7 @@ paths:
       tags: [scans]
       summary: Watch the changes of a bucket that has the watch property
       description: |
-        The events are put, delete, cursor, resync, end and error. The data of put and delete is {"key"|"key_base64","etag","context"}. Each change is
+        The events are put, delete, cursor, resync, end and error. The data of put and delete is a WatchEvent. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
         A strong bucket delivers every change exactly once, without a context, in order per shard.
         If the node cannot learn of changes for 8 seconds, a long poll gets 503 quorum_not_met, and a stream ends with a cursor and an error event
@@ -254,6 +255,7 @@ paths:
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
         - { name: feed, in: query, schema: { enum: [sse, longpoll] }, example: longpoll }
         - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, example: "500", description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
+        - { name: values, in: query, schema: { enum: ["0", "1"] }, description: "Put events carry value and content_type, or values if the key has siblings. Needs the verb read as well. A strong bucket keeps the value of each event for ten minutes, or up to 256 MiB per shard; an older cursor gives 410." }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
@@ -267,7 +269,7 @@ paths:
                 properties:
                   events:
                     type: array
-                    items: { type: object, required: [event], properties: { event: { enum: [put, delete] }, key: { type: string }, key_base64: { type: string }, etag: { type: string }, siblings: { type: integer }, context: { type: string } } }
+                    items: { $ref: "#/components/schemas/WatchEvent" }
                   resync: { type: boolean, description: "Some changes are no longer known; scan the bucket." }
                   ended: { type: string, description: Why no more events follow. }
                   cursor: { type: string, description: The since of the next request. }
@@ -281,7 +283,11 @@ paths:
       operationId: run_txn
       tags: [strong]
       summary: Run a compare/then/else transaction
-      description: A fence, lease, number or size error fails the whole request, and nothing is applied.
+      description: |
+        A fence, lease, number or size error fails the whole request, and nothing is applied.
+        A compare, a get and a delete can have a range in place of a key: any of prefix, start and end. An empty prefix is the entire bucket.
+        A transaction has at most 16 ranges, with 4096 keys and 512 KiB of key bytes in all of them (413 txn_too_large).
+        On a range, a compare needs the verb list, a get needs list and, unless it has keys_only, read, and a delete needs delete.
       parameters: [{ $ref: "#/components/parameters/timeout" }, { $ref: "#/components/parameters/idempotency" }]
       requestBody:
         required: true
@@ -367,7 +373,8 @@ paths:
   /v1/locks/{bucket}/{key}:
     parameters:
       - { $ref: "#/components/parameters/bucket" }
-      - { name: key, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._-]{1,255}$" }, description: The name of the lock., example: job }
+      - { name: key, in: path, required: true, schema: { type: string, pattern: "^[A-Za-z0-9._/:-]{0,255}$" }, description: "The name of the lock: the rest of the path, including slashes. It is empty if, and only if, the query has the parameter key.", example: job }
+      - { $ref: "#/components/parameters/query_key" }
     post:
       operationId: acquire_lock
       tags: [strong]
@@ -473,7 +480,7 @@ paths:
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
-        A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change.
+        A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change, and watch can be turned on.
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -1142,7 +1149,7 @@ components:
     sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
     context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
-    if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now." }
+    if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now. The short form NAME:TOKEN is split at its last colon." }
     if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
@@ -1196,7 +1203,7 @@ components:
         type: { type: string, pattern: "^urn:ouro:problem:" }
         title: { type: string }
         status: { type: integer, minimum: 400, maximum: 599 }
-        code: { type: string, pattern: "^[a-z_0-9]+$", description: A stable identifier whose meaning never changes. }
+        code: { type: string, pattern: "^[a-z_0-9]+$", description: "A stable identifier whose meaning never changes. For example, 503 expiry_unconfirmed is retryable: a key of a strong bucket is past its expiry, but the clocks are not yet steady after a reboot or a change of leader." }
         detail: { type: string, description: What failed and what to do. }
         retryable: { type: boolean, description: The same request may succeed later. }
         indeterminate: { type: boolean, description: "The write may or may not have taken effect." }
@@ -1345,6 +1352,22 @@ components:
         scan: { enum: [partition, cluster] }
         order: { enum: [key, token] }
         since: { type: string, description: "Snapshot lists of watched buckets: the watch cursor of the snapshot." }
+    WatchEvent:
+      type: object
+      required: [event]
+      properties:
+        event: { enum: [put, delete], description: "In a stream, this is the name of the event instead of a field of its data." }
+        key: { type: string }
+        key_base64: { type: string }
+        siblings: { type: integer }
+        context: { type: string }
+        <<: &version
+          etag: { type: string }
+          value: { type: string }
+          value_base64: { type: string }
+          content_type: { type: string }
+          content_type_base64: { type: string }
+        values: { type: array, items: { type: object, required: [etag], properties: *version }, description: "With values=1, the siblings, in place of value and content_type." }
     Txn:
       type: object
       properties:
@@ -1354,32 +1377,42 @@ components:
           maxItems: 128
           items:
             type: object
-            description: A key and exactly one of etag, value, exists and number.
+            description: "A key and exactly one of etag, value, exists and number, or a range and exactly one of etag, exists and count."
             properties:
               key: { type: string }
               key_base64: { type: string }
-              op: { enum: ["==", "!=", "<", "<=", ">", ">="], default: "==", description: The orderings are for number only. }
-              etag: { type: string }
+              <<: &range
+                prefix: { type: string }
+                prefix_base64: { type: string }
+                start: { type: string, description: The inclusive lower bound. }
+                start_base64: { type: string }
+                end: { type: string, description: The exclusive upper bound. }
+                end_base64: { type: string }
+              op: { enum: ["==", "!=", "<", "<=", ">", ">="], default: "==", description: The orderings are for number and count only. }
+              etag: { type: string, description: "For a range, the etag that a get of the same range returned." }
               value: { type: string }
               value_base64: { type: string }
-              exists: { type: boolean }
+              exists: { type: boolean, description: "For a range, whether it has any key." }
               number: { type: integer }
+              count: { type: integer, description: The number of keys in the range. }
         then: &operations
           type: array
           maxItems: 128
           items:
             type: object
             required: [op]
-            description: "put and append take value, and add takes by. content_type, meta, ttl and lease are for put only."
+            description: "put and append take value, and add takes by. content_type, meta and lease are for put only. get and delete take a key or a range."
             properties:
               op: { enum: [get, put, append, add, delete] }
               key: { type: string }
               key_base64: { type: string }
+              <<: *range
+              keys_only: { type: boolean, description: A get of a range returns no values. }
               value: { type: string }
               value_base64: { type: string }
               content_type: { type: string }
               meta: { type: object, additionalProperties: { type: string } }
-              ttl: { $ref: "#/components/schemas/Count" }
+              ttl: { oneOf: [{ $ref: "#/components/schemas/Count" }, { const: keep }], description: "As Ouro-TTL. For add and append, it applies only if they create the key." }
               lease: { type: string }
               by: { type: integer }
         else: *operations
@@ -1401,6 +1434,11 @@ components:
               value_base64: { type: string }
               content_type: { type: string }
               content_type_base64: { type: string }
+              count: { $ref: "#/components/schemas/Count", description: The keys of a range that were read or deleted. }
+              items:
+                type: array
+                description: "A get of a range: its keys in order. The result's etag is then a digest that changes with every write in the range."
+                items: { type: object, required: [etag], properties: { key: { type: string }, key_base64: { type: string }, <<: *version } }
     Lease:
       type: object
       required: [lease, ttl]
@@ -1452,7 +1490,7 @@ components:
               content_type_base64: { type: string }
               meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
-              ttl: { type: integer }
+              ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
               idempotency_key: { type: string }
               meta: { type: object, additionalProperties: { type: string } }
     BatchResults:

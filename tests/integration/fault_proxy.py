@@ -10,6 +10,7 @@ PROBLEMS = {  # status, code, retryable, indeterminate
     "no_quorum": (503, "quorum_not_met", True, False),
     "no_leader": (503, "no_leader", True, False),
     "no_grants": (503, "auth_unavailable", True, False),
+    "unconfirmed": (503, "expiry_unconfirmed", True, False),
     "forbid": (403, "forbidden", False, False),
     "read_only": (403, "read_only", False, False),
     "internal": (500, "internal", False, False),

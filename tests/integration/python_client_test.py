@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The Python client against a real cluster, through a fault proxy and while a node is killed."""
 import concurrent.futures
+import datetime
 import itertools
 import os
 import pathlib
@@ -12,7 +13,7 @@ from client_fixture import ClientCluster
 from cluster import main
 from python_client import ouro
 
-from ouro import Compare, Lock, Op, WriteOptions
+from ouro import Compare, KeyRange, Lock, Op, WriteOptions
 from ouro._connections import Connections
 from ouro._nodes import Node, NodeList
 
@@ -31,6 +32,12 @@ def verdict(call, *arguments, **more):
 
 def increment(entry):
     return str(int(entry.value or 0) + 1)
+
+
+def hours_left(value):
+    """Rounded; None if the value never expires."""
+    now = datetime.datetime.now(datetime.timezone.utc)
+    return value.expires and round((value.expires - now) / datetime.timedelta(hours=1))
 
 
 class Addresses(unittest.TestCase):
@@ -282,6 +289,79 @@ class PythonClient(ClientCluster):
         self.assertEqual(bucket.transact(compare, *branches).results[2].value, b"2")
         second = bucket.transact(compare, *branches)
         self.assertEqual((second.succeeded, second.compared, second.results[0].value), (False, (False,) * 4, b"\xff!"))
+
+    def test_a_transaction_compares_reads_and_deletes_ranges(self):
+        bucket, keys = self.direct("strong"), KeyRange(b"r\xff")
+        etags = [bucket.put(b"r\xff" + name, name).etag for name in (b"a", b"b", b"c")]
+        found, listed = bucket.transact(then=[Op.get_range(KeyRange(start=b"r\xffb", end=b"r\xffc")),
+                                              Op.get_range(keys, keys_only=True)]).results
+        self.assertEqual((found.count, found.values), (1, ()))
+        value = ouro.Value(b"b", "application/octet-stream", etags[1])
+        self.assertEqual(found.items, (ouro.Item(b"r\xffb", value, 1, 1),))
+        self.assertEqual([(item.value.etag, item.value.data) for item in listed.items], [(etag, b"") for etag in etags])
+        compare = [Compare.range_count(keys, ">", 2), Compare.range_exists(keys),
+                   Compare.range_etag(keys, "==", listed.etag)]
+        self.assertIsInstance(bucket.batch([Op.delete_range(keys)])[0], ouro.NotApplied)
+        self.assertEqual(bucket.transact(compare, [Op.delete_range(keys)]).results[0].count, 3)
+        self.assertEqual(bucket.transact(compare).compared, (False,) * 3)
+
+    def test_an_add_or_append_sets_the_ttl_of_a_new_key_only(self):
+        bucket = self.direct("strong")
+        for options in (WriteOptions(ttl=3600), WriteOptions(ttl=7200)):
+            bucket.add("window/a", 1, options)
+            bucket.transact(then=[Op.add("window/b", 1, options), Op.append("window/c", "x", options)])
+        self.assertEqual([hours_left(item.value) for item in bucket.scan("window/")], [1, 1, 1])
+
+    def check_keep_ttl(self, bucket):
+        keep = WriteOptions(keep_ttl=True)
+        bucket.put("session", "1", WriteOptions(ttl=3600))
+        bucket.update("session", increment, keep)
+        value = bucket.batch([Op.put("session", "3", keep), Op.get("session")])[1].values[0]
+        self.assertEqual((value.data, hours_left(value), hours_left(bucket.get("session").values[0])), (b"3", 1, 1))
+        bucket.update("session", increment)
+        self.assertIsNone(bucket.get("session").values[0].expires)
+        self.assertEqual(bucket.update("session", lambda entry: ouro.DELETE, keep).values, ())
+
+    def test_keep_ttl_keeps_the_expiry_in_a_strong_bucket(self):
+        bucket = self.direct("strong")
+        self.check_keep_ttl(bucket)
+        bucket.transact(then=[Op.put("session", "1", WriteOptions(ttl=3600))])
+        bucket.transact(then=[Op.put("session", "2", WriteOptions(keep_ttl=True))])
+        self.assertEqual(hours_left(bucket.get("session").values[0]), 1)
+        self.assertRaises(ValueError, WriteOptions, ttl=0, keep_ttl=True)
+
+    def test_keep_ttl_keeps_the_expiry_in_an_eventual_bucket(self):
+        self.check_keep_ttl(self.direct("eventual"))
+
+    def test_a_watch_of_a_strong_bucket_returns_values_on_request(self):
+        bucket = self.direct("strong")
+        watch, plain = bucket.watch("valued", values=True), bucket.watch("valued")
+        written = bucket.put("valued", b"\xff", WriteOptions(content_type="a/b"))
+        bucket.put("valued", "")
+        bucket.delete("valued")
+        self.assertEqual(watch.next(30).values, (ouro.Value(b"\xff", "a/b", written.etag),))
+        self.assertEqual([watch.next(30).value, watch.next(30).value, plain.next(30).value], [b"", None, None])
+
+    def test_a_watch_of_an_eventual_bucket_returns_siblings(self):
+        bucket = self.direct("eventual")
+        concurrent = WriteOptions(context=bucket.get("valued").context, consistency="all")
+        for data in "ab":
+            bucket.put("valued", data, concurrent)
+        event = bucket.watch("valued", since="0", values=True).next(30)
+        self.assertCountEqual([value.data for value in event.values], [b"a", b"b"])
+
+    def test_a_lock_name_may_have_slashes_dots_and_colons(self):
+        for name in ("db:main/backup", "..", "/a//../b/", "a:0000100000000001"):
+            with Lock(self.direct("strong"), name, ttl=300) as lock:
+                lock.fenced.put("named", "v")
+                lock.fenced.transact(then=[Op.delete("named")])
+                self.assertEqual(self.admin("GET", f"/v1/leases/strong/{lock.lease}").json()["locks"], [name])
+
+    def test_an_unconfirmed_expiry_is_retried(self):
+        bucket = self.proxied("strong")
+        self.assertEqual(self.scripted("unconfirmed unconfirmed", bucket.add, "unconfirmed", 1), "ok")
+        self.proxy.script("item_unconfirmed")
+        self.assertEqual(bucket.batch([Op.get("unconfirmed")])[0].value, b"1")
 
     def test_a_scan_pages_and_continues_after_a_failure(self):
         bucket = self.proxied("eventual")

@@ -34,7 +34,8 @@ class Bucket {
                                      const WriteOptions& options = {}) const;
   /// Also succeeds if the key does not exist.
   [[nodiscard]] Outcome<void> remove(std::string_view key, const WriteOptions& options = {}) const;
-  /// Strong buckets: adds to a decimal number atomically and returns the sum.
+  /// Strong buckets: adds to a decimal number atomically and returns the sum. A TTL applies to a
+  /// new key.
   [[nodiscard]] Outcome<std::int64_t> add(std::string_view key, std::int64_t amount,
                                           const WriteOptions& options = {}) const;
 
@@ -42,8 +43,8 @@ class Bucket {
   ///
   /// In a strong bucket this is a compare-and-set, and `function` runs again after each conflict.
   /// Elsewhere `function` gets all siblings, and its result replaces exactly those. The newest
-  /// value's content type and metadata are kept unless `options` has others. `options` must have no
-  /// context, condition or idempotency key.
+  /// value's content type and metadata are kept unless `options` has others, and the expiry is kept
+  /// with `keep_ttl`. `options` must have no context, condition or idempotency key.
   [[nodiscard]] Outcome<Entry> update(std::string_view key,
                                       const std::function<Change(const Entry&)>& function,
                                       const WriteOptions& options = {}) const;

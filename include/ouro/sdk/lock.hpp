@@ -23,7 +23,8 @@ struct LockOptions {
 /// it. The const members are safe to use from any thread; a moved-from Lock can only be destroyed.
 class Lock {
  public:
-  /// After a failure of either kind, its lease is revoked or left to expire.
+  /// `name` has 1 to 255 letters, digits and characters of "._-/:". After a failure of either kind,
+  /// the lease is revoked or left to expire.
   [[nodiscard]] static Outcome<Lock> acquire(const Bucket& bucket, const std::string& name,
                                              const LockOptions& options = {});
 

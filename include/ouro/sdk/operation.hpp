@@ -1,15 +1,24 @@
 // The parts of batches and transactions.
 #pragma once
 
+#include <ouro/sdk/scan.hpp>
 #include <ouro/sdk/value.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 namespace ouro::sdk {
+
+/// The keys that have `prefix` and lie between `start` and `end`. The default is the entire bucket.
+struct KeyRange {
+  std::string prefix{};
+  std::string start{};  ///< Inclusive.
+  std::string end{};    ///< Exclusive. Empty: no end.
+};
 
 /// The server rejects an option that does not apply to the operation.
 struct Operation {
@@ -26,9 +35,28 @@ struct Operation {
   static Operation add(std::string key, std::int64_t amount) {
     return {Kind::add, std::move(key), {}, amount};
   }
+  /// Transactions only. A TTL applies to a new key.
+  static Operation add(std::string key, std::int64_t amount, WriteOptions options) {
+    return {Kind::add, std::move(key), {}, amount, std::move(options)};
+  }
   /// Transactions only.
   static Operation append(std::string key, std::string value) {
     return {Kind::append, std::move(key), std::move(value)};
+  }
+  /// Transactions only. A TTL applies to a new key.
+  static Operation append(std::string key, std::string value, WriteOptions options) {
+    return {Kind::append, std::move(key), std::move(value), 0, std::move(options)};
+  }
+  /// Transactions only. The result has `items`, their `count`, and an `etag` for
+  /// Compare::range_etag().
+  static Operation get_range(KeyRange keys) { return {.range = std::move(keys)}; }
+  /// Like get_range(), but the items have no data and no size.
+  static Operation get_range_keys(KeyRange keys) {
+    return {.range = std::move(keys), .keys_only = true};
+  }
+  /// Transactions only. The result has the `count` of removed keys.
+  static Operation remove_range(KeyRange keys) {
+    return {.kind = Kind::remove, .range = std::move(keys)};
   }
 
   Kind kind = Kind::get;
@@ -36,6 +64,8 @@ struct Operation {
   std::string value{};
   std::int64_t amount = 0;
   WriteOptions options{};
+  std::optional<KeyRange> range{};  ///< In place of `key`.
+  bool keys_only = false;
 };
 
 struct OperationResult {
@@ -43,9 +73,12 @@ struct OperationResult {
   std::vector<Value> values{};  ///< Of a get, or the sum of an add.
   std::string etag{};
   std::string context{};
+  std::uint64_t count = 0;    ///< Of the keys in a range that were read or removed.
+  std::vector<Item> items{};  ///< Of a range that was read, in key order.
 };
 
-/// A condition of a transaction. `op` is "==" or "!=", and for numbers also "<", "<=", ">" or ">=".
+/// A condition of a transaction. `op` is "==" or "!=", and for numbers and counts also "<", "<=",
+/// ">" or ">=".
 struct Compare {
   static Compare exists(std::string key, bool wanted = true) {
     return {std::move(key), "exists", "==", wanted};
@@ -60,11 +93,24 @@ struct Compare {
   static Compare number(std::string key, std::string op, std::int64_t operand) {
     return {std::move(key), "number", std::move(op), operand};
   }
+  /// Whether the range has any key.
+  static Compare range_exists(KeyRange keys, bool wanted = true) {
+    return {{}, "exists", "==", wanted, std::move(keys)};
+  }
+  /// `operand` is from Operation::get_range(). It changes when a key in the range is created,
+  /// changed or removed.
+  static Compare range_etag(KeyRange keys, std::string op, std::string operand) {
+    return {{}, "etag", std::move(op), std::move(operand), std::move(keys)};
+  }
+  static Compare range_count(KeyRange keys, std::string op, std::int64_t operand) {
+    return {{}, "count", std::move(op), operand, std::move(keys)};
+  }
 
   std::string key;
   std::string target;
   std::string op;
   std::variant<bool, std::int64_t, std::string> operand;
+  std::optional<KeyRange> range{};  ///< In place of `key`.
 };
 
 /// Runs `then` if every compare is true, and `otherwise` if not, atomically.

@@ -12,12 +12,15 @@
 namespace ouro::sdk {
 
 using Metadata = std::map<std::string, std::string>;
+using Expiry = std::chrono::sys_time<std::chrono::milliseconds>;
 
 struct Value {
   std::string data{};
   std::string content_type{};
   std::string etag{};  ///< Without quotes.
   Metadata meta{};
+  /// Absent if the value never expires. Only gets, batches and scans return it.
+  std::optional<Expiry> expires{};
 };
 
 /// The state of a key.
@@ -43,7 +46,8 @@ struct ReadOptions {
 struct WriteOptions {
   std::string content_type{};
   Metadata meta{};
-  std::optional<std::chrono::seconds> ttl{};  ///< Zero means never.
+  /// Zero means never. For an add or an append, it applies only if that creates the key.
+  std::optional<std::chrono::seconds> ttl{};
 
   // Eventually consistent buckets only.
   std::string context{};      ///< Replace exactly the values of the Entry that had this context.
@@ -58,6 +62,9 @@ struct WriteOptions {
   /// Generated if empty. A key that the caller supplies may have been sent before, so every failure
   /// of the call is then outcome_unknown.
   std::string idempotency_key{};
+
+  /// A key that exists keeps its expiry, and a new one gets the bucket's TTL. Excludes `ttl`.
+  bool keep_ttl = false;
 };
 
 /// What the function of Bucket::update() decides. A string converts to a new value.

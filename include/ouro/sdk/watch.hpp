@@ -2,6 +2,7 @@
 #pragma once
 
 #include <ouro/sdk/outcome.hpp>
+#include <ouro/sdk/value.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::sdk {
 
@@ -19,6 +21,7 @@ struct WatchOptions {
   std::string prefix{};
   /// "now", "0" for all existing keys first, Watch::cursor() or Scan::since().
   std::string since = "now";
+  bool values = false;  ///< Put events carry their values. Needs the permission to read.
 };
 
 struct Event {
@@ -32,6 +35,7 @@ struct Event {
   std::string key{};
   std::string etag{};
   std::string context{};
+  std::vector<Value> values{};  ///< Of a put, with WatchOptions::values. Several are siblings.
 };
 
 /// Long-polls from its cursor, and leaves a node that fails, is cut off or has too many watches.

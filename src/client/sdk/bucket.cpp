@@ -1,6 +1,7 @@
 #include <ouro/sdk/bucket.hpp>
 
 #include "client/sdk/batch.hpp"
+#include "client/sdk/expiry.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/lease.hpp"
 #include "client/sdk/target.hpp"
@@ -30,8 +31,9 @@ Metadata metadata_of(const Response& response) {
   return meta;
 }
 
-Request write_request(std::string method, std::string target, const WriteOptions& options,
-                      const std::string& fence) {
+Outcome<Request> write_request(std::string method, std::string target, const WriteOptions& options,
+                               const std::string& fence) {
+  if (const Outcome<void> valid = check_ttl(options); !valid) return valid.error();
   Request request{.method = std::move(method), .target = std::move(target)};
   request.make_idempotent(options.idempotency_key);
   add_parameter(request.target, "consistency", options.consistency);
@@ -47,6 +49,7 @@ Request write_request(std::string method, std::string target, const WriteOptions
     set("If-Match", options.if_match == "*" ? "*" : '"' + options.if_match + '"');
   if (options.if_absent) set("If-None-Match", "*");
   if (options.ttl) set("Ouro-TTL", std::to_string(options.ttl->count()));
+  if (options.keep_ttl) set("Ouro-TTL", "keep");
   for (const auto& [meta_name, value] : options.meta)
     request.headers.emplace_back(std::string(meta_header) + meta_name, value);
   return request;
@@ -91,40 +94,48 @@ Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) con
   Outcome<Response> response = transport_->send(request);
   if (!response) return response.error();
   if (response->status == 300) return decode_siblings(response->body);
+  const auto expires = parse_expiry(std::string(response->field("Ouro-Expires")));
+  if (!expires) return expires.error();
   Entry entry{{}, std::string(response->field("Ouro-Context"))};
   if (response->status != 404)
     entry.values.push_back({std::move(response->body), std::string(response->field("Content-Type")),
-                            etag_of(*response), metadata_of(*response)});
+                            etag_of(*response), metadata_of(*response), *expires});
   return entry;
 }
 
 Outcome<Written> Bucket::put(std::string_view key, std::string value,
                              const WriteOptions& options) const {
-  Request request = write_request("PUT", key_path("kv", name_, key), options, fence_header());
-  request.body = std::move(value);
-  const Outcome<Response> response = transport_->send(request);
+  Outcome<Request> request =
+      write_request("PUT", key_path("kv", name_, key), options, fence_header());
+  if (!request) return request.error();
+  request->body = std::move(value);
+  const Outcome<Response> response = transport_->send(*request);
   if (!response) return noted(response.error());
   return Written{etag_of(*response), std::string(response->field("Ouro-Context"))};
 }
 
 Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options) const {
-  Request request = write_request("DELETE", key_path("kv", name_, key), options, fence_header());
-  request.accepted_code = "not_found";
-  const Outcome<Response> response = transport_->send(request);
+  Outcome<Request> request =
+      write_request("DELETE", key_path("kv", name_, key), options, fence_header());
+  if (!request) return request.error();
+  request->accepted_code = "not_found";
+  const Outcome<Response> response = transport_->send(*request);
   if (!response) return noted(response.error());
   return {};
 }
 
 Outcome<std::int64_t> Bucket::add(std::string_view key, std::int64_t amount,
                                   const WriteOptions& options) const {
-  Request request = write_request("POST", key_path("kv", name_, key), options, fence_header());
-  add_parameter(request.target, "add", std::to_string(amount));
-  const Outcome<Response> response = transport_->send(request);
+  Outcome<Request> request =
+      write_request("POST", key_path("kv", name_, key), options, fence_header());
+  if (!request) return request.error();
+  add_parameter(request->target, "add", std::to_string(amount));
+  const Outcome<Response> response = transport_->send(*request);
   if (!response) return noted(response.error());
   std::int64_t sum = 0;
   const char* const last = response->body.data() + response->body.size();
   const auto [end, error] = std::from_chars(response->body.data(), last, sum);
-  if (error != std::errc() || end != last) return undecodable(request, "the sum is not a number");
+  if (error != std::errc() || end != last) return undecodable(*request, "the sum is not a number");
   return sum;
 }
 
@@ -200,6 +211,7 @@ Scan Bucket::scan(const ScanOptions& options) const {
 Outcome<Watch> Bucket::watch(const WatchOptions& options) const {
   std::string target = bucket_path("watch", name_) + "?feed=longpoll";
   add_parameter(target, "prefix", options.prefix);
+  if (options.values) add_parameter(target, "values", "1");
   Watch started(transport_, std::move(target), options.since);
   // Turns "now" into a cursor before the caller goes on.
   if (const Outcome<void> polled = started.poll(Milliseconds(1)); !polled) return polled.error();

@@ -1,6 +1,7 @@
 #include "client/sdk/json_codec.hpp"
 
 #include "base/base64.hpp"
+#include "client/sdk/expiry.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -51,14 +52,33 @@ std::string bytes_of(const Json& object, const std::string& field) {
 }
 
 Value read_value(const Json& object) {
+  const auto expires = parse_expiry(text_of(object, "expires"));
+  if (!expires) throw std::invalid_argument(expires.error().message);
   return {bytes_of(object, "value"), bytes_of(object, "content_type"), text_of(object, "etag"),
-          object.value("meta", Metadata())};
+          object.value("meta", Metadata()), *expires};
+}
+
+Item read_item(const Json& object) {
+  Item item{bytes_of(object, "key"), read_value(object)};
+  item.size = object.value("size", std::uint64_t{item.value.data.size()});
+  item.siblings = object.value("siblings", std::uint64_t{1});
+  return item;
 }
 
 Entry read_siblings(const Json& object) {
   Entry entry{{}, text_of(object, "context")};
   for (const Json& value : array_of(object, "values")) entry.values.push_back(read_value(value));
   return entry;
+}
+
+Event read_event(const Json& object) {
+  Event event{text_of(object, "event") == "delete" ? Event::Kind::remove : Event::Kind::put,
+              bytes_of(object, "key"), text_of(object, "etag"), text_of(object, "context")};
+  if (object.contains("values"))
+    event.values = read_siblings(object).values;
+  else if (object.contains("value") || object.contains("value_base64"))
+    event.values.push_back(read_value(object));
+  return event;
 }
 
 ErrorDocument read_error(const Json& object) {
@@ -70,20 +90,37 @@ ErrorDocument read_error(const Json& object) {
 OperationResult read_result(const Json& object) {
   OperationResult result{
       object.at("status").get<unsigned>(), {}, text_of(object, "etag"), text_of(object, "context")};
+  if (object.contains("count")) {
+    result.count = object.at("count").get<std::uint64_t>();
+    if (object.contains("items"))
+      for (const Json& item : array_of(object, "items")) result.items.push_back(read_item(item));
+    return result;
+  }
   if (result.status == 200) result.values.push_back(read_value(object));
   if (result.status == 300) result.values = read_siblings(object).values;
   return result;
 }
 
+/// An object that names the range, if there is one, and the key. The server rejects both together.
+Json subject_json(const std::string& key, const std::optional<KeyRange>& range) {
+  Json object;
+  if (!range || !key.empty()) object["key_base64"] = encode_base64(key, Base64::standard);
+  if (!range) return object;
+  object["prefix_base64"] = encode_base64(range->prefix, Base64::standard);
+  object["start_base64"] = encode_base64(range->start, Base64::standard);
+  object["end_base64"] = encode_base64(range->end, Base64::standard);
+  return object;
+}
+
 Json operation_json(const Operation& operation) {
   using Kind = Operation::Kind;
   constexpr std::array verbs{"get", "put", "delete", "add", "append"};
-  Json object;
+  Json object = subject_json(operation.key, operation.range);
   const auto set = [&object](const char* field, const std::string& text) {
     if (!text.empty()) object[field] = text;
   };
   object["op"] = verbs.at(static_cast<std::size_t>(operation.kind));
-  object["key_base64"] = encode_base64(operation.key, Base64::standard);
+  if (operation.keys_only) object["keys_only"] = true;
   if (operation.kind == Kind::put || operation.kind == Kind::append)
     object["value_base64"] = encode_base64(operation.value, Base64::standard);
   if (operation.kind == Kind::add) object["by"] = operation.amount;
@@ -98,13 +135,13 @@ Json operation_json(const Operation& operation) {
   set("idempotency_key", options.idempotency_key);
   if (options.if_absent) object["if_absent"] = true;
   if (options.ttl) object["ttl"] = options.ttl->count();
+  if (options.keep_ttl) object["ttl"] = "keep";
   if (!options.meta.empty()) object["meta"] = options.meta;
   return object;
 }
 
 Json compare_json(const Compare& compare) {
-  Json object;
-  object["key_base64"] = encode_base64(compare.key, Base64::standard);
+  Json object = subject_json(compare.key, compare.range);
   object["op"] = compare.op;
   const auto* const text = std::get_if<std::string>(&compare.operand);
   if (text != nullptr && compare.target == "value")
@@ -118,6 +155,7 @@ Json compare_json(const Compare& compare) {
 
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
                                             const std::string& idempotency_key) {
+  if (const Outcome<void> valid = check_ttl(operation.options); !valid) return valid.error();
   Json object = operation_json(operation);
   object["bucket"] = bucket;
   if (!idempotency_key.empty()) object["idempotency_key"] = idempotency_key;
@@ -128,9 +166,13 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
                                         const std::string& token) {
   Json object = Json::object();
   for (const Compare& each : transaction.compare) object["compare"].push_back(compare_json(each));
-  for (const Operation& each : transaction.then) object["then"].push_back(operation_json(each));
-  for (const Operation& each : transaction.otherwise)
-    object["else"].push_back(operation_json(each));
+  for (const auto& [field, branch] :
+       {std::pair("then", &transaction.then), std::pair("else", &transaction.otherwise)}) {
+    for (const Operation& each : *branch) {
+      if (const Outcome<void> valid = check_ttl(each.options); !valid) return valid.error();
+      object[field].push_back(operation_json(each));
+    }
+  }
   if (!lock.empty()) {
     object["fence"]["lock"] = lock;
     object["fence"]["token"] = token;
@@ -159,10 +201,7 @@ Outcome<ScanPage> decode_scan_page(std::string_view body) {
   return decode<ScanPage>(body, [](const Json& object) {
     ScanPage page{{}, object.at("more").get<bool>(), {}, text_of(object, "since")};
     if (page.more) page.cursor = object.at("cursor").get<std::string>();
-    for (const Json& item : array_of(object, "items"))
-      page.items.push_back({bytes_of(item, "key"), read_value(item),
-                            item.value("size", std::uint64_t{0}),
-                            item.value("siblings", std::uint64_t{1})});
+    for (const Json& item : array_of(object, "items")) page.items.push_back(read_item(item));
     return page;
   });
 }
@@ -170,10 +209,7 @@ Outcome<ScanPage> decode_scan_page(std::string_view body) {
 Outcome<WatchPage> decode_watch_page(std::string_view body) {
   return decode<WatchPage>(body, [](const Json& object) {
     WatchPage page{{}, object.at("cursor").get<std::string>(), text_of(object, "ended")};
-    for (const Json& event : array_of(object, "events"))
-      page.events.push_back(
-          {text_of(event, "event") == "delete" ? Event::Kind::remove : Event::Kind::put,
-           bytes_of(event, "key"), text_of(event, "etag"), text_of(event, "context")});
+    for (const Json& event : array_of(object, "events")) page.events.push_back(read_event(event));
     if (object.value("resync", false)) page.events.push_back({Event::Kind::resync});
     return page;
   });

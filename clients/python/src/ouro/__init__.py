@@ -3,11 +3,12 @@ from .bucket import Bucket
 from .client import Client
 from .errors import Error, NotApplied, OutcomeUnknown
 from .lock import Lock
-from .operations import Compare, Op, Result, TransactionResult
+from .operations import Compare, KeyRange, Op, Result, TransactionResult
 from .streams import Event, Item, Scan, Watch
 from .values import DELETE, KEEP, Change, Entry, Value, WriteOptions, Written
 
 __all__ = [
-    "Bucket", "Change", "Client", "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "Lock", "NotApplied",
-    "Op", "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch", "WriteOptions", "Written",
+    "Bucket", "Change", "Client", "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "KeyRange",
+    "Lock", "NotApplied", "Op", "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch",
+    "WriteOptions", "Written",
 ]

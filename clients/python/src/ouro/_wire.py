@@ -1,9 +1,10 @@
 """Paths and JSON shapes of the REST API."""
 import base64
+from datetime import datetime
 from typing import Any
 from urllib.parse import quote
 
-from .values import Data, Value, to_bytes
+from .values import Data, Value, WriteOptions, to_bytes
 
 Json = dict[str, Any]
 
@@ -29,6 +30,15 @@ def to_text(raw: bytes) -> str:
     return raw.decode(errors="surrogateescape")
 
 
+def time_of(text: str | None) -> datetime | None:
+    """Parses RFC 3339. Python 3.10 does not accept the Z."""
+    return datetime.fromisoformat(text.replace("Z", "+00:00")) if text else None
+
+
+def ttl_of(options: WriteOptions) -> int | str | None:
+    return "keep" if options.keep_ttl else options.ttl
+
+
 def value_of(document: Json) -> Value:
     return Value(bytes_of(document, "value"), to_text(bytes_of(document, "content_type")), document.get("etag", ""),
-                 document.get("meta", {}))
+                 document.get("meta", {}), time_of(document.get("expires")))

@@ -8,7 +8,7 @@ from ._batch import run_batch
 from ._lease import Fence
 from ._retry import back_off
 from ._transport import Request, Response, Transport
-from ._wire import Json, bucket_path, value_of
+from ._wire import Json, bucket_path, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .operations import Compare, Op, Result, TransactionResult
 from .streams import Scan, Watch
@@ -43,7 +43,10 @@ class Bucket:
             with request.decoding():
                 return Entry(tuple(map(value_of, response.json()["values"])), context)
         meta = {name.removeprefix("ouro-meta-"): headers[name] for name in headers if name.startswith("ouro-meta-")}
-        return Entry((Value(response.body, headers.get("content-type", ""), _etag_of(response), meta),), context)
+        with request.decoding():
+            expires = time_of(headers.get("ouro-expires"))
+        value = Value(response.body, headers.get("content-type", ""), _etag_of(response), meta, expires)
+        return Entry((value,), context)
 
     def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions()) -> Written:
         request = self._write_request("PUT", key, options)
@@ -58,7 +61,7 @@ class Bucket:
         self._send(request)
 
     def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions()) -> int:
-        """Strong buckets: adds to a decimal number atomically and returns the sum."""
+        """Strong buckets: adds to a decimal number atomically and returns the sum. A TTL applies to a new key."""
         request = self._write_request("POST", key, options)
         request.query["add"] = str(amount)
         response = self._send(request)
@@ -71,7 +74,7 @@ class Bucket:
 
         In a strong bucket this is a compare-and-set, and `function` runs again after each conflict. Elsewhere
         `function` gets all siblings, and its result replaces exactly those. The newest value's content type and
-        metadata are kept unless `options` has others.
+        metadata are kept unless `options` has others. The expiry is kept with `keep_ttl`.
         """
         if options.context or options.if_match or options.if_absent or options.idempotency_key:
             raise ValueError("update sets the context, the condition and the idempotency key itself")
@@ -128,21 +131,23 @@ class Bucket:
         return Scan(self._transport, bucket_path("kv", self.name), {
             "prefix": prefix, "start": start, "end": end, "limit": str(page_size), "consistency": consistency, **flags})
 
-    def watch(self, prefix: Data = b"", *, since: str = "now") -> Watch:
+    def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False) -> Watch:
         """Delivers the changes made after this call returns. The bucket needs the property `watch`.
 
-        `since` may also be "0" for all existing keys first, Watch.cursor or Scan.since.
+        `since` may also be "0" for all existing keys first, Watch.cursor or Scan.since. With `values`, which needs
+        the permission to read, put events carry their values.
         """
-        return Watch(self._transport, bucket_path("watch", self.name), prefix, since)
+        return Watch(self._transport, bucket_path("watch", self.name), prefix, since, values)
 
     def _write_request(self, method: str, key: Data, options: WriteOptions) -> Request:
         query: dict[str, Data] = {"key": to_bytes(key), "consistency": options.consistency,
                                   "durability": options.durability}
+        ttl = ttl_of(options)
         request = Request(method, self._key_path, query, {
             "Content-Type": options.content_type,
             "Ouro-Context": options.context,
             "Ouro-Lease": options.lease,
-            "Ouro-TTL": "" if options.ttl is None else str(options.ttl),
+            "Ouro-TTL": "" if ttl is None else str(ttl),
             "If-Match": options.if_match if options.if_match in ("", "*") else f'"{options.if_match}"',
             "If-None-Match": "*" if options.if_absent else "",
             "If-Fence": f"lock={self._fence.lock};token={self._fence.token}" if self._fence else "",

@@ -35,6 +35,8 @@ def _queue_for_lock(transport: Transport, bucket: str, name: str, lease: Lease, 
 class Lock:
     """Holds a lock under a lease of its own, which a background thread renews. Use it in a `with` statement.
 
+    `name` has 1 to 255 letters, digits and characters of "._-/:".
+
     The constructor queues for up to `wait` seconds, and then raises an Error with lock_held. After any Error, its
     lease is revoked or left to expire. `ttl` is how long the lock outlives a holder that has crashed.
 

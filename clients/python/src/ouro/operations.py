@@ -2,11 +2,27 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from ._wire import Json, encode, value_of
+from ._wire import Json, encode, ttl_of, value_of
+from .streams import Item
 from .values import Data, Entry, WriteOptions, to_bytes
 
 Equality = Literal["==", "!="]
 Ordering = Literal["==", "!=", "<", "<=", ">", ">="]
+
+
+@dataclass(frozen=True)
+class KeyRange:
+    """The keys that have `prefix`, from `start` (inclusive) to `end` (exclusive). KeyRange() is the entire bucket."""
+
+    prefix: Data = b""
+    start: Data = b""
+    end: Data = b""
+
+
+def _subject_of(key: Data, keys: KeyRange | None) -> Json:
+    """The fields that name the range, if there is one, or else the key."""
+    named = {"key": key} if keys is None else vars(keys)
+    return {f"{name}_base64": encode(data) for name, data in named.items()}
 
 
 @dataclass(frozen=True)
@@ -16,6 +32,7 @@ class Op:
     verb: str
     key: bytes
     fields: Json
+    range: KeyRange | None = None  # in place of the key
 
     @staticmethod
     def get(key: Data) -> "Op":
@@ -30,21 +47,31 @@ class Op:
         return Op("delete", to_bytes(key), _fields_of(options))
 
     @staticmethod
-    def add(key: Data, amount: int) -> "Op":
-        """Transactions only."""
-        return Op("add", to_bytes(key), {"by": amount})
+    def add(key: Data, amount: int, options: WriteOptions = WriteOptions()) -> "Op":
+        """Transactions only. A TTL applies to a new key."""
+        return Op("add", to_bytes(key), {"by": amount, **_fields_of(options)})
 
     @staticmethod
-    def append(key: Data, value: Data) -> "Op":
-        """Transactions only."""
-        return Op("append", to_bytes(key), {"value_base64": encode(value)})
+    def append(key: Data, value: Data, options: WriteOptions = WriteOptions()) -> "Op":
+        """Transactions only. A TTL applies to a new key."""
+        return Op("append", to_bytes(key), {"value_base64": encode(value), **_fields_of(options)})
+
+    @staticmethod
+    def get_range(keys: KeyRange, *, keys_only: bool = False) -> "Op":
+        """Transactions only. The Result has `items`, their `count`, and an `etag` for Compare.range_etag()."""
+        return Op("get", b"", {"keys_only": keys_only}, keys)
+
+    @staticmethod
+    def delete_range(keys: KeyRange) -> "Op":
+        """Transactions only. The Result has the `count` of deleted keys."""
+        return Op("delete", b"", {}, keys)
 
     def to_json(self) -> Json:
-        return {"op": self.verb, "key_base64": encode(self.key), **self.fields}
+        return {"op": self.verb, **_subject_of(self.key, self.range), **self.fields}
 
 
 def _fields_of(options: WriteOptions) -> Json:
-    fields = {**vars(options), "meta": dict(options.meta)}
+    fields = {**vars(options), "meta": dict(options.meta), "ttl": ttl_of(options), "keep_ttl": None}
     return {name: value for name, value in fields.items() if value or (name == "ttl" and value is not None)}
 
 
@@ -54,10 +81,15 @@ class Result(Entry):
 
     status: int = 0
     etag: str = ""
+    count: int = 0  # of the keys in a range that were read or deleted
+    items: tuple[Item, ...] = ()  # of a range that was read, in key order; with keys_only, without data and size
 
     @staticmethod
     def from_json(document: Json) -> "Result":
         status = document["status"]
+        if "count" in document:
+            return Result(status=status, etag=document.get("etag", ""), count=document["count"],
+                          items=tuple(map(Item.from_json, document.get("items", []))))
         values = document["values"] if status == 300 else [document] if status == 200 else []
         return Result(tuple(map(value_of, values)), document.get("context", ""), status, document.get("etag", ""))
 
@@ -69,6 +101,7 @@ class Compare:
     key: Data
     op: str
     operand: Json
+    range: KeyRange | None = None  # in place of the key
 
     @staticmethod
     def exists(key: Data, wanted: bool = True) -> "Compare":
@@ -87,8 +120,22 @@ class Compare:
         """An absent key counts as 0."""
         return Compare(key, op, {"number": number})
 
+    @staticmethod
+    def range_exists(keys: KeyRange, wanted: bool = True) -> "Compare":
+        """Whether the range has any key."""
+        return Compare(b"", "==", {"exists": wanted}, keys)
+
+    @staticmethod
+    def range_etag(keys: KeyRange, op: Equality, etag: str) -> "Compare":
+        """`etag` is from Op.get_range(). It changes when a key in the range is created, changed or deleted."""
+        return Compare(b"", op, {"etag": etag}, keys)
+
+    @staticmethod
+    def range_count(keys: KeyRange, op: Ordering, count: int) -> "Compare":
+        return Compare(b"", op, {"count": count}, keys)
+
     def to_json(self) -> Json:
-        return {"key_base64": encode(self.key), "op": self.op, **self.operand}
+        return {**_subject_of(self.key, self.range), "op": self.op, **self.operand}
 
 
 @dataclass(frozen=True)

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ._transport import Request, Transport
-from ._wire import bytes_of, value_of
+from ._wire import Json, bytes_of, value_of
 from .errors import NotApplied
-from .values import Data, Value
+from .values import Data, Entry, Value
 
 POLL_SECONDS_MIN = 0.1  # a shorter poll may end before the node has heard from the replicas
 POLL_SECONDS_MAX = 10  # bounds the time that it takes to notice a node that hangs
@@ -21,6 +21,12 @@ class Item:
     value: Value  # the newest; its data is empty unless the scan asked for values
     size: int
     siblings: int  # the number of values; Bucket.get() returns them all
+
+    @staticmethod
+    def from_json(document: Json) -> "Item":
+        value = value_of(document)
+        return Item(bytes_of(document, "key"), value, document.get("size", len(value.data)),
+                    document.get("siblings", 1))
 
 
 class Scan(Iterator[Item]):
@@ -40,8 +46,7 @@ class Scan(Iterator[Item]):
             response = self._transport.send(self._request)
             with self._request.decoding():
                 page = response.json()
-                items = [Item(bytes_of(each, "key"), value_of(each), each.get("size", 0), each.get("siblings", 1))
-                         for each in page["items"]]
+                items = list(map(Item.from_json, page["items"]))
                 self._request.query["cursor"] = page["cursor"] if page["more"] else ""
             self._page, self._more, self.since = deque(items), page["more"], self.since or page.get("since", "")
         if not self._page:
@@ -57,6 +62,18 @@ class Event:
     key: bytes = b""
     etag: str = ""
     context: str = ""
+    values: tuple[Value, ...] = ()  # of a put, if the watch asked for them; several are siblings
+
+    @property
+    def value(self) -> bytes | None:
+        """The only value, or None if the event has none. Raises ValueError if it has siblings."""
+        return Entry(self.values).value
+
+    @staticmethod
+    def from_json(document: Json) -> "Event":
+        values = [document] if "value" in document or "value_base64" in document else document.get("values", [])
+        return Event(document["event"], bytes_of(document, "key"), document.get("etag", ""),
+                     document.get("context", ""), tuple(map(value_of, values)))
 
 
 class Watch(Iterator[Event]):
@@ -66,8 +83,8 @@ class Watch(Iterator[Event]):
     iterating again resumes.
     """
 
-    def __init__(self, transport: Transport, path: str, prefix: Data, since: str) -> None:
-        self._transport, self._path, self._prefix = transport, path, prefix
+    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool) -> None:
+        self._transport, self._path, self._prefix, self._values = transport, path, prefix, values
         self._events: deque[Event] = deque()
         self._before_events = self._after_events = since
         self._ended = ""
@@ -101,13 +118,12 @@ class Watch(Iterator[Event]):
 
     def _poll(self, wait: float) -> None:
         query = {"feed": "longpoll", "prefix": self._prefix, "since": self._after_events,
-                 "timeout": str(round(wait * 1000))}
+                 "values": "1" if self._values else "", "timeout": str(round(wait * 1000))}
         request = Request("GET", self._path, query, hold=wait, long_poll=True, sends_timeout=False)
         response = self._transport.send(request)
         with request.decoding():
             page = response.json()
-            events = [Event(each["event"], bytes_of(each, "key"), each.get("etag", ""), each.get("context", ""))
-                      for each in page["events"]]
+            events = list(map(Event.from_json, page["events"]))
             self._before_events, self._after_events = self._after_events, page["cursor"]
         self._events = deque(events + [Event("resync")] if page.get("resync") else events)
         self._ended = page.get("ended", "")

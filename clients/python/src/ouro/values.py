@@ -2,6 +2,7 @@
 import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 
 Data = bytes | str
 
@@ -18,6 +19,9 @@ class Value:
     content_type: str = ""
     etag: str = ""
     meta: Mapping[str, str] = field(default_factory=dict)
+    # In UTC; None if it never expires. Only gets, batches and scans return it. Two reads of one version in a strong
+    # bucket can differ by milliseconds, so it is not compared.
+    expires: datetime | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)
@@ -47,7 +51,8 @@ class WriteOptions:
 
     content_type: str = ""
     meta: Mapping[str, str] = field(default_factory=dict)
-    ttl: int | None = None  # seconds; 0 means never
+    ttl: int | None = None  # seconds; 0 means never. For an add or an append, only if it creates the key
+    keep_ttl: bool = False  # a key that exists keeps its expiry, and a new one gets the bucket's TTL
 
     # Eventually consistent buckets only.
     context: str = ""  # replace exactly the values of the Entry that had this context
@@ -61,6 +66,10 @@ class WriteOptions:
 
     # Generated if empty. A supplied key may have been sent before, so every failure is then an OutcomeUnknown.
     idempotency_key: str | None = None
+
+    def __post_init__(self) -> None:
+        if self.keep_ttl and self.ttl is not None:
+            raise ValueError("ttl and keep_ttl exclude each other")
 
 
 class Change(enum.Enum):

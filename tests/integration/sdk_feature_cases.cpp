@@ -1,0 +1,144 @@
+// Ranges, TTLs, watched values and lock names in the C++ client. See sdk_cases.cpp for the cluster.
+#include "client/sdk/expiry.hpp"
+#include "tests/integration/sdk_fixture.hpp"
+#include "tests/support/catch.hpp"
+
+#include <ouro/client.hpp>
+
+#include <set>
+
+namespace ouro::sdk::sdk_feature_cases {
+
+using namespace std::chrono_literals;
+using namespace sdk_fixture;
+
+bool expires_in_an_hour(const Value& value) {
+  return value.expires && std::chrono::round<std::chrono::hours>(
+                              *value.expires - std::chrono::system_clock::now()) == 1h;
+}
+
+Value stored(const Bucket& bucket, const std::string& key) {
+  return bucket.get(key).value().values.at(0);
+}
+
+void check_keep_ttl(const Bucket& bucket) {
+  const WriteOptions keep{.keep_ttl = true};
+  bucket.put("session", "1", {.ttl = 1h}).value();
+  bucket
+      .update(
+          "session", [](const Entry&) { return "2"; }, keep)
+      .value();
+  const auto results =
+      bucket.batch({Operation::put("session", "3", keep), Operation::get("session")});
+  CHECK(expires_in_an_hour(results.at(1).value().values.at(0)));
+  CHECK(stored(bucket, "session").data == "3");
+  CHECK(expires_in_an_hour(stored(bucket, "session")));
+  bucket.put("session", "4").value();
+  CHECK(!stored(bucket, "session").expires);
+}
+
+TEST_CASE("an expiry is parsed to the millisecond, and other text is a bad response") {
+  CHECK(parse_expiry("2100-01-01T00:00:02.034Z").value().value().time_since_epoch().count() ==
+        4'102'444'802'034);
+  CHECK(!parse_expiry("").value());
+  for (const char* const text : {"soon", "2100-01-01T00:00:02.", "2100-01-01T00:00:02.0x4Z"})
+    CHECK(verdict(parse_expiry(text)) == "not applied: bad_response");
+}
+
+TEST_CASE("a transaction compares, reads and removes ranges") {
+  const Bucket bucket = direct("strong");
+  const KeyRange keys{.prefix = "r\xff/"};
+  for (const std::string name : {"a", "b", "c"}) bucket.put(keys.prefix + name, name).value();
+  const Transaction read{.then = {Operation::get_range({.start = "r\xff/b", .end = "r\xff/c"}),
+                                  Operation::get_range_keys(keys)}};
+  const std::vector<OperationResult> results = bucket.transact(read).value().results;
+  CHECK((results.at(0).count == 1 && results.at(0).values.empty()));
+  const Item item = results.at(0).items.at(0);
+  CHECK((item.key == "r\xff/b" && item.value.data == "b" && item.size == 1));
+  CHECK(item.value.etag == stored(bucket, item.key).etag);
+  CHECK(results.at(1).items.at(2).value.data.empty());
+
+  CHECK(verdict(bucket.batch({Operation::remove_range(keys)})[0]).starts_with("not applied"));
+  const Transaction remove{
+      .compare = {Compare::range_count(keys, ">", 2), Compare::range_exists(keys),
+                  Compare::range_etag(keys, "==", results.at(1).etag)},
+      .then = {Operation::remove_range(keys)}};
+  CHECK(bucket.transact(remove).value().results.at(0).count == 3);
+  CHECK(bucket.transact(remove).value().compared == std::vector<bool>(3, false));
+}
+
+TEST_CASE("an add or an append sets the TTL of a new key only") {
+  const Bucket bucket = direct("strong");
+  for (const std::chrono::hours ttl : {1h, 2h}) {
+    bucket.add("window/a", 1, {.ttl = ttl}).value();
+    bucket
+        .transact({.then = {Operation::add("window/b", 1, {.ttl = ttl}),
+                            Operation::append("window/c", "x", {.ttl = ttl})}})
+        .value();
+  }
+  int expiring = 0;
+  for (const Outcome<Item>& item : bucket.scan({.prefix = "window/"}))
+    expiring += expires_in_an_hour(item.value().value) ? 1 : 0;
+  CHECK(expiring == 3);
+}
+
+TEST_CASE("keep_ttl keeps the expiry in a strong bucket, and excludes a TTL") {
+  const Bucket bucket = direct("strong");
+  check_keep_ttl(bucket);
+  bucket.put("session", "5", {.ttl = 1h}).value();
+  bucket.transact({.then = {Operation::put("session", "6", {.keep_ttl = true})}}).value();
+  CHECK(expires_in_an_hour(stored(bucket, "session")));
+
+  const Operation both = Operation::put("session", "7", {.ttl = 0s, .keep_ttl = true});
+  CHECK(verdict(bucket.put("session", "7", both.options)) == "not applied: invalid_argument");
+  CHECK(verdict(bucket.batch({both})[0]) == "not applied: invalid_argument");
+  CHECK(verdict(bucket.transact({.otherwise = {both}})) == "not applied: invalid_argument");
+}
+
+TEST_CASE("keep_ttl keeps the expiry in an eventual bucket") { check_keep_ttl(direct("eventual")); }
+
+TEST_CASE("a watch of a strong bucket returns values on request") {
+  const Bucket bucket = direct("strong");
+  Watch watch = bucket.watch({.prefix = "valued", .values = true}).value();
+  Watch plain = bucket.watch({.prefix = "valued"}).value();
+  const Written written = bucket.put("valued", "\xff", {.content_type = "a/b"}).value();
+  bucket.put("valued", "").value();
+  bucket.remove("valued").value();
+  const Value value = watch.next(30s).value().value().values.at(0);
+  CHECK((value.data == "\xff" && value.content_type == "a/b" && value.etag == written.etag));
+  CHECK(watch.next(30s).value().value().values.at(0).data.empty());
+  CHECK(watch.next(30s).value().value().values.empty());
+  CHECK(plain.next(30s).value().value().values.empty());
+}
+
+TEST_CASE("a watch of an eventual bucket returns siblings") {
+  const Bucket bucket = direct("eventual");
+  const WriteOptions concurrent{.context = bucket.get("valued").value().context,
+                                .consistency = "all"};
+  for (const char* const data : {"a", "b"}) bucket.put("valued", data, concurrent).value();
+  Watch watch = bucket.watch({.prefix = "valued", .since = "0", .values = true}).value();
+  const Event event = watch.next(30s).value().value();
+  std::set<std::string> siblings;
+  for (const Value& value : event.values) siblings.insert(value.data);
+  CHECK(siblings == std::set<std::string>{"a", "b"});
+}
+
+TEST_CASE("a lock name may have slashes, dots and colons") {
+  for (const std::string name : {"db:main/backup", "..", "/a//../b/", "a:0000100000000001"}) {
+    CAPTURE(name);
+    const Lock lock = Lock::acquire(proxied("strong"), name, {.ttl = 300s}).value();
+    CHECK(verdict(lock.fenced().put("named", "v")) == "ok");
+    CHECK(verdict(lock.fenced().transact({.then = {Operation::remove("named")}})) == "ok");
+    CHECK(raw("GET", "/v1/leases/strong/" + lock.lease()).find('"' + name + '"') != name.npos);
+  }
+}
+
+TEST_CASE("an unconfirmed expiry is retried") {
+  const Bucket bucket = proxied("strong");
+  script("unconfirmed unconfirmed");
+  CHECK(bucket.add("unconfirmed", 1).value() == 1);
+  script("item_unconfirmed");
+  CHECK(verdict(bucket.batch({Operation::get("unconfirmed")})[0]) == "ok");
+}
+
+}  // namespace ouro::sdk::sdk_feature_cases

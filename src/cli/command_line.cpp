@@ -184,7 +184,7 @@ void Parser::add_key(const std::string& word, const std::string& help, KeyComman
   if (puts) {
     command.add_option("VALUE", key.value, "Text, @FILE, or - for standard input")->required();
     command.add_option("--content-type", key.content_type, "Media type to store with the value");
-    add_ttl(command, key.ttl_seconds);
+    add_ttl_or_keep(command, key.ttl_seconds, key.keep_ttl);
   }
   add_connection(command, key.nodes, key.connection);
   if (gets)

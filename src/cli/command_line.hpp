@@ -65,6 +65,7 @@ struct KeyCommand {
   bool if_absent = false;
   std::optional<std::string> fence{};  ///< NAME:TOKEN
   std::optional<std::string> lease{};
+  bool keep_ttl = false;  ///< --ttl keep
 };
 
 /// `ouro ring show`, `ouro ring locate` and `ouro ring what-if`.

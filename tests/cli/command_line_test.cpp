@@ -110,6 +110,12 @@ TEST_CASE("a TTL is in seconds unless it has a unit") {
   }
 }
 
+TEST_CASE("a put can keep the TTL instead of setting one") {
+  const auto command = must_be<KeyCommand>({"put", "b", "k", "v", "--ttl", "keep"});
+  CHECK((command.keep_ttl && !command.ttl_seconds));
+  CHECK(has(mistake({"put", "b", "k", "v", "--ttl", "kept"}), "--ttl"));
+}
+
 TEST_CASE("each cluster subcommand has an example of its use") {
   for (const std::string word : {"status", "join", "leave", "replace", "weight", "zone", "unstage",
                                  "lost", "plan", "commit", "abort", "double", "feature-level"}) {

@@ -97,6 +97,13 @@ class Lock(ClusterTest):
         self.assertEqual(self.start("[ a,b = a,b ]").wait(SECONDS), 0)
         self.assertEqual(self.start("kill -KILL $$").wait(SECONDS), 128 + signal.SIGKILL)
 
+    def test_a_name_with_slashes_dots_and_colons_is_locked_and_fenced_as_it_is(self):
+        script = ('"$OURO" put jobs named v --fence "$OURO_FENCE" && "$OURO" del jobs named --fence "$OURO_FENCE" && '
+                  '"$OURO" lease show jobs "$OURO_LEASE" > lease')
+        for self.name in ("db:main/backup", "..", "/a//../b/", "a:0000100000000001"):
+            self.assertEqual(self.start(script).wait(SECONDS), 0, self.name)
+            self.assertEqual(self.await_file("lease").split()[-1], self.name)
+
     def test_times_take_units_and_the_command_inherits_the_connection(self):
         def lock(*flags):
             return cluster.run_ouro("lock", "jobs", self.name, "--node", self.address, *flags, "--",

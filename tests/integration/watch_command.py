@@ -7,10 +7,10 @@ from cluster import OURO, wait_until
 
 
 class WatchCommand:
-    """Collects the keys that the command prints. It is killed when `test` ends."""
+    """Collects the lines that the command prints, and their keys. It is killed when `test` ends."""
 
     def __init__(self, test, *arguments, **environment):
-        self.keys = []
+        self.lines, self.keys = [], []
         self.process = subprocess.Popen([OURO, "watch", *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                         text=True, env={**os.environ, **environment})
         self.reader = threading.Thread(target=self._read, daemon=True)
@@ -19,6 +19,7 @@ class WatchCommand:
 
     def _read(self):
         for line in self.process.stdout:
+            self.lines.append(line)
             self.keys.append(line.split()[1])
 
     def _stop(self):

@@ -2,7 +2,7 @@
 """`ouro watch` behind fault proxies: how it leaves a node that fails."""
 import json
 
-from cluster import ClusterTest, main, wait_until
+from cluster import ClusterTest, main, run_ouro, wait_until
 from fault_proxy import FaultProxy
 from watch_command import WatchCommand
 
@@ -45,7 +45,7 @@ class Failover(ClusterTest):
     def test_it_moves_to_the_next_named_node_and_misses_nothing(self):
         watches = []
         for bucket in ("eventual", "strong"):
-            for action in ("no_quorum", "refuse", "lose", "gateway", "hang"):
+            for action in ("no_quorum", "refuse", "unconfirmed", "lose", "gateway", "hang"):
                 first = self.proxy(f"pass {action}*")
                 watches.append(self.watch(bucket, first, self.proxy("pass*")))
                 self.wait_for_polls(first, 2)
@@ -79,6 +79,12 @@ class Failover(ClusterTest):
         self.assertEqual(watch.process.wait(60), 5)
         self.assertIn("(503 quorum_not_met)", watch.process.stderr.read())
         self.assertEqual(watch.keys, [])
+
+    def test_a_command_tries_the_next_node_while_an_expiry_is_unconfirmed(self):
+        failing, working = self.proxy("unconfirmed*", ""), self.proxy("pass*")
+        for words in (["get", "strong", "ready"], ["add", "strong", "sum", "1"]):
+            self.assertEqual(run_ouro(*words, "--node", failing.url).returncode, 5)
+            self.assertEqual(run_ouro(*words, "--node", f"{failing.url},{working.url}").returncode, 0)
 
     def test_a_final_error_is_not_retried(self):
         first, second = self.proxy("forbid*"), self.proxy("pass*")

@@ -17,6 +17,14 @@ namespace {
 
 bool writes(const Request& request) { return request.method != "GET"; }
 
+/// Converts a TTL with a unit to seconds. Returns an error message, which is empty on success.
+std::string convert_ttl(std::string& text) {
+  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  std::string error = CLI::AsNumberWithUnit(units)(text);
+  if (error.empty() && !CLI::PositiveNumber(text).empty()) return "must be at least 1 second";
+  return error;
+}
+
 }  // namespace
 
 CLI::App& add_command(CLI::App& parent, const std::string& word, const std::string& help,
@@ -68,10 +76,23 @@ void add_timeout(CLI::App& command, unsigned& milliseconds, int most) {
 }
 
 void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds) {
-  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
   command.add_option("--ttl", seconds, "Time to live in seconds, or with a unit: 90s, 15m, 1h, 7d")
-      ->check(CLI::PositiveNumber)
-      ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::DEFAULT, "TIME"));
+      ->transform(CLI::Validator(convert_ttl, ""));
+}
+
+void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, bool& keep) {
+  const auto convert = [](std::string& text) { return text == "keep" ? "" : convert_ttl(text); };
+  const auto store = [&seconds, &keep](const std::string& text) {
+    keep = text == "keep";
+    if (!keep)
+      CLI::detail::lexical_cast(text, seconds.emplace());  // convert_ttl() has validated it
+  };
+  command
+      .add_option_function<std::string>("--ttl", store,
+                                        "Time to live in seconds, or with a unit: 90s, 15m, 1h, "
+                                        "7d; keep leaves the key's expiry unchanged")
+      ->type_name("N|keep")
+      ->transform(CLI::Validator(convert, ""));
 }
 
 void add_reach(CLI::App& command, Reach& reach) {

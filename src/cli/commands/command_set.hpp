@@ -54,6 +54,8 @@ void add_nodes(CLI::App& command, Reach& reach);
 void add_timeout(CLI::App& command, unsigned& milliseconds, int most);
 /// Adds --ttl, which takes seconds or a number with the unit s, m, h or d.
 void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds);
+/// The same, but it also takes the word "keep", which sets `keep`.
+void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, bool& keep);
 /// --node alone, for what waits as long as it takes.
 void add_node(CLI::App& command, Reach& reach);
 

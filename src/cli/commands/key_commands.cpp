@@ -34,11 +34,12 @@ client::Options options_of(const KeyCommand& command) {
   }
   if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
   if (const auto& fence = command.fence) {
-    const std::size_t colon = fence->find(':');
+    const std::size_t colon = fence->rfind(':');  // the name may have colons too
     options.fields.emplace_back(
         "If-Fence", "lock=" + fence->substr(0, colon) + ";token=" + fence->substr(colon + 1));
   }
   if (command.lease) options.fields.emplace_back("Ouro-Lease", *command.lease);
+  if (command.keep_ttl) options.fields.emplace_back("Ouro-TTL", "keep");
   return options;
 }
 

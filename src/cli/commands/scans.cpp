@@ -32,10 +32,7 @@ std::string first_target(const ScanArguments& scan, bool values) {
 std::string line_of(const Json& item, const ScanArguments& scan) {
   if (scan.reach.json) return for_standard_output(item.dump());
   std::string line = for_standard_output(listed_key(item));
-  if (scan.values)
-    line +=
-        "\t" + (item.contains("value") ? for_standard_output(item.at("value").get<std::string>())
-                                       : "base64:" + item.value("value_base64", ""));
+  if (scan.values) line += "\t" + for_standard_output(listed_value(item));
   return line;
 }
 
@@ -57,6 +54,11 @@ int scan(const ScanArguments& arguments) {
 std::string listed_key(const Json& item) {
   return item.contains("key") ? item.at("key").get<std::string>()
                               : "base64:" + item.value("key_base64", "");
+}
+
+std::string listed_value(const Json& item) {
+  return item.contains("value") ? item.at("value").get<std::string>()
+                                : "base64:" + item.value("value_base64", "");
 }
 
 std::string for_standard_output(std::string text) {

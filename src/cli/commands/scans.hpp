@@ -23,6 +23,9 @@ void add_range(CLI::App& command, ScanArguments& arguments);
 /// The key of a listed item or an event; "base64:..." if it is not UTF-8.
 std::string listed_key(const Json& item);
 
+/// The value of a listed item, an event or a sibling; "base64:..." if it is not UTF-8.
+std::string listed_value(const Json& item);
+
 /// Stored text for standard output: escaped on a terminal, and unchanged for a program that reads
 /// it.
 std::string for_standard_output(std::string text);

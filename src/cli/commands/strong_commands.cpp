@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace ouro::cli {
 namespace {
@@ -20,8 +21,9 @@ namespace {
 struct StrongArguments {
   Reach reach;
   std::string bucket, key, lease, idempotency_key;
-  std::string number;  // as typed: the node validates it
-  std::uint64_t ttl_seconds = 0;
+  std::string number;                            // as typed: the node validates it
+  std::uint64_t ttl_seconds = 0;                 // of a lease
+  std::optional<std::uint64_t> key_ttl_seconds;  // of a key that an add creates
   bool accept_data_loss = false;
 };
 
@@ -42,8 +44,10 @@ int send_add(const StrongArguments& arguments) {
   const std::string target =
       strong_path(arguments, "kv", "/" + percent_encode(arguments.key, true)) +
       "&add=" + percent_encode(arguments.number, false);
-  return ask_and_print(arguments.reach, with_idempotency_key({"POST", target}, arguments),
-                       [](const Json& sum) { return sum.dump() + "\n"; });
+  Request request = with_idempotency_key({"POST", target}, arguments);
+  if (arguments.key_ttl_seconds)
+    request.fields.emplace_back("Ouro-TTL", std::to_string(*arguments.key_ttl_seconds));
+  return ask_and_print(arguments.reach, request, [](const Json& sum) { return sum.dump() + "\n"; });
 }
 
 int send_txn(const StrongArguments& arguments) {
@@ -157,7 +161,8 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
       "  ouro lock jobs nightly --wait 0 -- ./report.sh    exit with 4 if it is held\n"
       "The command gets OURO_FENCE for ouro put --fence. It is ended if the lease is lost.");
   command.add_option("BUCKET", arguments->bucket, "A strong bucket")->required();
-  command.add_option("NAME", arguments->name, "Letters, digits, '.', '_' and '-'")->required();
+  command.add_option("NAME", arguments->name, "Letters, digits, '.', '_', '-', '/' and ':'")
+      ->required();
   // The arguments are taken as they are: in a list, CLI11 would split those in brackets.
   command.add_option("PROGRAM")->description("The command and its arguments, after --")->required();
   command.prefix_command();
@@ -186,15 +191,20 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
 
 void add_strong_commands(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<StrongArguments>();
-  CLI::App& add =
-      add_bucket_command(app, "add", "Add to a number atomically and print the sum",
-                         "  ouro add stock apples 5\n  ouro add stock apples -3", *arguments);
+  CLI::App& add = add_bucket_command(
+      app, "add", "Add to a number atomically and print the sum",
+      "  ouro add stock apples 5\n  ouro add stock apples -3\n"
+      "  ouro add requests ann 1 --ttl 1m           the TTL applies only if the key is created",
+      *arguments);
   add.add_option("KEY", arguments->key, "An absent key counts as 0")->required();
   add.add_option("NUMBER", arguments->number, "A 64-bit signed integer")->required();
+  add_ttl(add, arguments->key_ttl_seconds);
   on_chosen(add, chosen, [arguments] { return send_add(*arguments); });
   CLI::App& txn = add_bucket_command(
       app, "txn", "Run the transaction on standard input and print its result",
-      "  ouro txn bank < transfer.json              exits with 4 if a compare fails", *arguments);
+      "  ouro txn bank < transfer.json              exits with 4 if a compare fails\n"
+      R"(  echo '{"then":[{"op":"delete","prefix":"tmp/"}]}' | ouro txn bank)",
+      *arguments);
   on_chosen(txn, chosen, [arguments] { return send_txn(*arguments); });
   for (CLI::App* const command : {&add, &txn})
     command->add_option("--idempotency-key", arguments->idempotency_key,

@@ -29,6 +29,7 @@ constexpr unsigned not_modified = 304;
 struct WatchArguments {
   Reach reach;
   std::string bucket, prefix, since = "now";
+  bool values = false;
 };
 
 std::string target_of(const WatchArguments& arguments, const std::string& cursor) {
@@ -38,6 +39,7 @@ std::string target_of(const WatchArguments& arguments, const std::string& cursor
                        "?feed=longpoll&timeout=" + std::to_string(wait) +
                        "&since=" + percent_encode(cursor, false);
   if (!arguments.prefix.empty()) target += "&prefix=" + percent_encode(arguments.prefix, false);
+  if (arguments.values) target += "&values=1";
   return target;
 }
 
@@ -46,7 +48,13 @@ void print(const Json& event, const WatchArguments& arguments) {
     fmt::print("{}\n", for_standard_output(event.dump()));
     return;
   }
-  fmt::print("{:<7} {}\n", event.value("event", "put"), for_standard_output(listed_key(event)));
+  std::string line = for_standard_output(listed_key(event));
+  const auto append = [&line](const Json& value) {
+    line.append("\t").append(for_standard_output(listed_value(value)));
+  };
+  if (event.contains("value") || event.contains("value_base64")) append(event);
+  for (const Json& sibling : event.value("values", Json::array())) append(sibling);
+  fmt::print("{:<7} {}\n", event.value("event", "put"), line);
 }
 
 /// A 5xx without a code comes from a proxy whose node is gone.
@@ -90,15 +98,17 @@ int watch(const WatchArguments& arguments) {
 
 void add_watch(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<WatchArguments>();
-  CLI::App& command =
-      add_command(app, "watch", "Follow the changes of a bucket that has watch=true",
-                  "  ouro bucket set orders watch=true\n  ouro watch orders --prefix 2026/");
+  CLI::App& command = add_command(
+      app, "watch", "Follow the changes of a bucket that has watch=true",
+      "  ouro bucket set orders watch=true\n  ouro watch orders --prefix 2026/ --values");
   command.add_option("BUCKET", arguments->bucket)->required();
   command.add_option("--prefix", arguments->prefix, "Only keys with this prefix");
   command
       .add_option("--since", arguments->since,
                   "Starting point: now, 0 (existing keys first), or a cursor")
       ->capture_default_str();
+  command.add_flag("--values", arguments->values,
+                   "Print the value, or each sibling, after the key and a tab");
   add_node(command, arguments->reach);
   command.add_flag("--json", arguments->reach.json, "Print one JSON object per change");
   on_chosen(command, chosen, [arguments] { return watch(*arguments); });

@@ -159,8 +159,9 @@ class LockedRun {
   }
 
   std::optional<int> acquire() {
+    // In the query, no proxy resolves the name's dots or merges its slashes.
     const std::string target =
-        "/v1/locks/" + bucket_ + "/" + percent_encode(arguments_.name, false);
+        "/v1/locks/" + bucket_ + "/?key=" + percent_encode(arguments_.name, false);
     const Uptime began = uptime();
     while (true) {
       std::chrono::seconds wait = 5s;

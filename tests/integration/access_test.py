@@ -334,6 +334,23 @@ class OneNode(Users, unittest.TestCase):
         self.expect(401, anonymous.get("k"))
         self.expect(200, self.admin.get("k"))
 
+    def test_the_audit_log_has_each_range_of_a_transaction(self):
+        self.configure("required", 'audit_buckets = ["ledger"]\n')
+        self.process.start()
+        self.expect(201, send(self.admin, "PUT", "/v1/buckets/ledger", {"conflict": "strong"}))
+        wait_until(lambda: self.admin.get("k", "ledger").status == 404, 60, "the bucket has a leader")
+        client = self.as_user(self.add_tenant("t1", bucket="ledger")["token"])
+        self.expect(200, send(client, "POST", "/v1/txn/ledger", {
+            "compare": [{"prefix": "t1/a", "count": 0}],
+            "then": [{"op": "get", "prefix": "t1/b"}, {"op": "delete", "prefix": "t1/c"}]}))
+        self.expect(403, send(client, "POST", "/v1/txn/ledger", {"then": [{"op": "delete", "prefix": "t"}]}))
+        self.assertEqual(self.process.stop(), 0)
+        records = [record for record in audit_records(self.process.directory / "audit") if record["user"] == "t1"]
+        self.assertEqual([(record["event"], record["verb"], record["prefix_sha256"]) for record in records], [
+            (event, verb, hashlib.sha256(prefix).hexdigest()[:32]) for event, verb, prefix in (
+                ("data", "list", b"t1/a"), ("data", "list", b"t1/b"), ("data", "read", b"t1/b"),
+                ("data", "delete", b"t1/c"), ("denial", "delete", b"t"))])
+
     def test_the_audit_log_is_complete_and_a_flood_of_denials_stays_within_its_size(self):
         self.configure("required", 'audit_buckets = ["ledger"]\naudit_max_mib = 1\n')
         self.process.start()

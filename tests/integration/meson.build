@@ -21,7 +21,7 @@ test('last_backup_test', find_program('python3'), args: ['-B', files('last_backu
 # Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])
-foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_disk']
+foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_disk', 'strong_features']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_CAMPAIGN=' + process_campaign.full_path()],
@@ -47,7 +47,8 @@ test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
   depends: engine_writer, suite: 'integration', timeout: 600)
 
 # The client libraries. client_packaging_test.py is slow, and is the stage `clients` of scripts/test.
-sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', link_with: catch_main,
+sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
+  link_with: catch_main,
   dependencies: [catch2, ouro_client_dep], override_options: ['optimization=0'])
 foreach name : ['cpp_client', 'python_client', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],

@@ -48,7 +48,7 @@ class Rest(StrongTest):
         self.assertEqual((made["conflict"], made["shards"], made["value_max"]), ("strong", 4, MIB))
         path = f"/v1/buckets/{self.bucket}"
         self.assertEqual(self.node.ask("PUT", path, json.dumps({**made, "ttl": 600})).status, 200)
-        for change in ({"shards": 8}, {"conflict": "lww"}, {"watch": True}, {"n": 2}, {"w": 1}):
+        for change in ({"shards": 8}, {"conflict": "lww"}, {"placement": "/"}, {"n": 2}, {"w": 1}):
             self.assert_problem(self.node.ask("PUT", path, json.dumps({**made, **change})), 422, "refused")
         shards = self.node.ask("GET", f"/v1/shards/{self.bucket}").json()["shards"]
         self.assertEqual([sorted(shard["voters"]) for shard in shards], [["n1", "n2", "n3"]] * 4)
@@ -259,6 +259,47 @@ class Roles(StrongTest):
         self.assertEqual(self.node.ask("GET", f"/v1/kv/{self.bucket}").json()["items"], [])
         allowed = post(user, path, {"compare": [{"key": "blind/k", "exists": False}], "then": [write]})
         self.assertTrue(allowed.json()["succeeded"])
+
+    def test_a_range_needs_its_verbs_on_every_key_that_it_could_have(self):
+        self.create(shards=2)
+        self.put("own/k")
+        self.put("own0")
+        lister = self.user("lister", ("own/", "list"))
+        reader = self.user("reader", ("own/", "list read"), ("unlisted/", "read"))
+        deleter = self.user("deleter", ("own/", "delete"))
+
+        def statuses(user, **bounds):
+            """Of a compare, a get of keys, a get of values and a delete, in a branch that does not run."""
+            operations = ({"op": "get", "keys_only": True}, {"op": "get"}, {"op": "delete"})
+            documents = [{"compare": [{"count": 0, **bounds}]}, *({"else": [{**op, **bounds}]} for op in operations)]
+            return [post(user, f"/v1/txn/{self.bucket}", document).status for document in documents]
+        for bounds in ({"prefix": "own/"}, {"prefix": "own/k"}, {"start": "own/a", "end": "own0"}):
+            self.assertEqual([statuses(user, **bounds) for user in (lister, reader, deleter)],
+                             [[200, 200, 403, 403], [200, 200, 200, 403], [403, 403, 403, 200]], bounds)
+        for bounds in ({"prefix": ""}, {"prefix": "own"}, {"prefix": "unlisted/"}, {"start": "own/"}, {"end": "own/z"},
+                       {"start": "own/", "end": "own00"}):
+            for user in (lister, reader, deleter):
+                self.assertEqual(statuses(user, **bounds), [403] * 4, bounds)
+        deleted = post(deleter, f"/v1/txn/{self.bucket}", {"then": [{"op": "delete", "start": "own/", "end": "own0"}]})
+        self.assertEqual((deleted.json()["results"][0]["count"], self.get("own0").status), (1, 200))
+
+    def test_a_watch_with_values_needs_read_on_its_prefix(self):
+        self.create(watch=True)
+        self.put("open/k")
+        user = self.user("watcher", ("", "watch"), ("open/", "read"))
+        path = f"/v1/watch/{self.bucket}?feed=longpoll&since=0"
+        self.assertNotIn("value", user.ask("GET", path).json()["events"][0])
+        for prefix in ("", "open"):
+            self.assert_problem(user.ask("GET", f"{path}&values=1&prefix={prefix}"), 403, "forbidden")
+        self.assertEqual(user.ask("GET", f"{path}&values=1&prefix=open/").json()["events"][0]["value"], "v")
+
+    def test_the_prefix_of_a_grant_applies_to_a_lock_name_as_it_is_written(self):
+        self.create()
+        user = self.user("team", ("team/", "lock"))
+        lease = self.grant(node=user)
+        for name, status in (("team/a:b", 200), ("team/../job", 200), ("job", 403), ("/team/a", 403)):
+            self.assertEqual(post(user, f"/v1/locks/{self.bucket}/{name}", {"lease": lease}).status, status, name)
+        self.assertEqual(self.acquire(self.grant(), "job").status, 200)
 
     def test_a_lease_is_its_creators_and_locks_need_a_grant(self):
         self.create()

@@ -30,6 +30,7 @@ TEST_CASE("a write reaches its coordinator with all that the client asked for") 
   order.ttl_seconds = 0;
   order.meta = std::string("\xff\0", 2);
   order.last_resort = true;
+  order.terms.keep_ttl = true;
   const Result<WriteOrder> read = decode_write(received(encode(order)));
   REQUIRE(read);
   CHECK(read->epoch == 7);
@@ -45,6 +46,7 @@ TEST_CASE("a write reaches its coordinator with all that the client asked for") 
   CHECK(read->ttl_seconds == 0u);
   CHECK(read->meta == order.meta);
   CHECK(read->last_resort);
+  CHECK(read->terms.keep_ttl);
 }
 
 TEST_CASE("who follows a request is told with it, whatever its kind") {

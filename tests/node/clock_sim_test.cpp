@@ -83,6 +83,7 @@ TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates
     checked.live += run.checked.live;
     checked.expired += run.checked.expired;
     checked.retries += run.checked.retries;
+    checked.kept += run.checked.kept;
     std::string report = count == 1 ? run.faults : std::string();
     for (std::size_t i = 0; i < run.wrong.size() && i < 5; ++i) report += run.wrong[i] + "\n";
     INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
@@ -93,6 +94,7 @@ TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates
   CHECK(checked.live > 10 * count);
   CHECK(checked.expired > 10 * count);
   CHECK(checked.retries > count);
+  CHECK(checked.kept > count);
 }
 
 }  // namespace

@@ -66,8 +66,28 @@ Task<bool> TimedOperations::write_lease(std::string id) {
   lease.acknowledged = cluster_.clock().wall();
   lease.judged = witness_.time_was_known(began);
   lease.on_majority = 2 * written->primaries > written->replicas;
+  if (lease.judged && lease.on_majority && lease.ttl >= 45 * timed_second && random_.one_in(2))
+    co_await keep_lease(lease, written->context);
   leases_.push_back(std::move(lease));
   co_return true;
+}
+
+Task<void> TimedOperations::keep_lease(Lease& lease, std::string context) {
+  kv::Put request = timed_put(lease.key, "kept");
+  request.terms.keep_ttl = true;
+  if (random_.one_in(2)) request.context = std::move(context);
+  if (random_.one_in(3)) request.terms.idempotency_key = "keep " + lease.key;
+  const Instant began = cluster_.clock().now();
+  for (std::uint64_t left = 1 + random_.below(2); left > 0; --left) {
+    const NodeId at = some_node();
+    if (!cluster_.running(at)) continue;
+    const auto written = co_await cluster_.put(at, request, timed_timeout);
+    if (written && !*written && !written->error().indeterminate) continue;
+    // Without a response the write may be executed at any later time, even after the expiry.
+    lease.judged = lease.judged && written && *written && witness_.time_was_known(began);
+    lease.kept = true;
+    lease.dated = false;
+  }
 }
 
 Task<bool> TimedOperations::read_lease(Lease lease, NodeId at, bool settled) {
@@ -99,6 +119,7 @@ void TimedOperations::judge(const Lease& lease, const kv::Found& found, WallTime
     if (!found.values.empty()) wrong_.push_back(which + "is shown after its time");
   }
   for (const kv::FoundValue& value : found.values) {
+    if (lease.kept) ++checked_.kept;
     if (!is_about(value.expires, lease.sent + lease.ttl, lease.acknowledged + lease.ttl))
       wrong_.push_back(which + "expires at " + std::to_string(value.expires / 1000));
     if (lease.dated && !is_about(value.modified, lease.sent, lease.acknowledged))

@@ -16,7 +16,8 @@ namespace ouro::node {
 ///
 ///  - lease: written once with a TTL, and read now and then. If the nodes had to know the time when
 ///    it was written (ClockWitness), then whenever they have to know it again the value has the
-///    right date and expiry, is there before that and is gone after it.
+///    right date and expiry, is there before that and is gone after it. Some are
+///    rewritten at once with keep_ttl, which must not change their expiry.
 ///  - order: written with an idempotency key and deleted, and the write is then sent again and
 ///    again, whatever the clocks say. It must never be back.
 ///
@@ -25,7 +26,7 @@ class TimedOperations {
  public:
   /// How many promises could be checked; a run in which there were none proves nothing.
   struct Checked {
-    std::size_t live = 0, expired = 0, retries = 0;
+    std::size_t live = 0, expired = 0, retries = 0, kept = 0;
   };
 
   TimedOperations(SimCluster& cluster, std::uint64_t seed);
@@ -48,6 +49,7 @@ class TimedOperations {
     bool judged = false;                  // the time had to be known
     bool on_majority = false;
     bool dated = false;  // below feature level 2 the stamp, which may be ahead, is the date
+    bool kept = false;   // rewritten with keep_ttl
   };
   struct Order {
     kv::Put put;
@@ -55,6 +57,8 @@ class TimedOperations {
   };
 
   Task<bool> write_lease(std::string id);
+  /// Rewrites a lease that a majority has just acknowledged, and updates what is known of it.
+  Task<void> keep_lease(Lease& lease, std::string context);
   /// `settled`: every replica must have the value.
   Task<bool> read_lease(Lease lease, NodeId at, bool settled);
   void judge(const Lease& lease, const kv::Found& found, WallTime began, bool must_find);

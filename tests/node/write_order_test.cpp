@@ -1,4 +1,5 @@
 // Later writes replace earlier ones, also through a coordinator that has missed those.
+#include "cluster/state/commands.hpp"
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
@@ -43,6 +44,17 @@ kv::WriteOrder keyed(kv::WriteOrder order, const std::string& key) {
   return order;
 }
 
+kv::WriteOrder expiring(kv::WriteOrder order, std::uint64_t seconds) {
+  order.ttl_seconds = seconds;
+  return order;
+}
+
+kv::WriteOrder keeping(kv::WriteOrder order, std::optional<std::string> context = {}) {
+  order.terms.keep_ttl = true;
+  order.context = std::move(context);
+  return order;
+}
+
 template <class T>
 T succeeded(const kv::Outcome<T>& outcome) {
   INFO((outcome ? "" : outcome.error().detail));
@@ -54,7 +66,8 @@ T succeeded(const kv::Outcome<T>& outcome) {
 struct Replicas {
   using Pending = std::shared_ptr<const std::optional<Result<Message>>>;
 
-  explicit Replicas(std::uint64_t seed = 1) : cluster(seed) {
+  explicit Replicas(std::uint64_t seed = 1, SimClusterOptions options = {})
+      : cluster(seed, std::move(options)) {
     REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
     cluster.scheduler().run_for(3s);
   }
@@ -86,10 +99,37 @@ struct Replicas {
     return succeeded(write(n2, std::move(order)));
   }
 
-  Values values(NodeId at, unsigned r) {
+  /// Unlike write(), as a client of the node.
+  kv::Outcome<kv::Written> put_keeping(NodeId at, std::optional<unsigned> w = {}) {
+    kv::Put put{{"b", "k"}, SharedBytes(std::string("new")), "text/plain", {}, w, {}};
+    put.terms.keep_ttl = true;
+    return sim::run(cluster.scheduler(), sim::outside, cluster.put(at, put, 3s), 10s)
+        .value()
+        .value();
+  }
+  void set_bucket(cluster::Conflicts conflicts, std::uint64_t ttl_seconds) {
+    cluster::SetBucket set;
+    set.name = "b";
+    set.properties.conflicts = conflicts;
+    set.properties.ttl_seconds = ttl_seconds;
+    REQUIRE(cluster.carry_out(n1, set, 10s).has_value());
+    cluster.scheduler().run_for(1s);
+  }
+
+  kv::Found read(NodeId at, unsigned r) {
     const auto outcome =
         sim::run(cluster.scheduler(), sim::outside, cluster.get(at, {"b", "k"}, r, 3s), 10s);
-    const kv::Found found = succeeded(outcome.value().value());
+    return succeeded(outcome.value().value());
+  }
+  /// By the node's own replica, so that the read repairs no other.
+  WallTime expiry(NodeId at, const kv::Written& written) {
+    const std::vector<kv::FoundValue> found = read(at, 1).values;
+    const auto value = std::ranges::find(found, written.etag, &kv::FoundValue::etag);
+    REQUIRE(value != found.end());
+    return value->expires;
+  }
+  Values values(NodeId at, unsigned r) {
+    const kv::Found found = read(at, r);
     Values values;
     for (const kv::FoundValue& value : found.values) values.emplace_back(value.value.view());
     std::ranges::sort(values);
@@ -212,6 +252,138 @@ TEST_CASE("a retry does not undo a write whose coordinator never had the first a
   for (const NodeId node : {n1, n2, n3})
     CHECK(succeeded(t.write(node, first)).etag == written.etag);
   CHECK(t.converged() == left);
+}
+
+TEST_CASE("a write keeps the expiry of a value that its coordinator has missed", "[keep]") {
+  const auto conflicts = GENERATE(cluster::Conflicts::siblings, cluster::Conflicts::lww);
+  const bool has_context = GENERATE(false, true);
+  const std::uint64_t ttl = GENERATE(0U, 600U);
+  CAPTURE(conflicts, has_context, ttl);
+  Replicas t;
+  t.set_bucket(conflicts, 60);
+  succeeded(t.write(n1, expiring(put_of("oldest"), 30)));
+  t.cluster.scheduler().run_for(100ms);
+  const kv::Written old = t.write_past_n1(expiring(put_of("old"), ttl));
+  const WallTime expires = t.expiry(n2, old);
+  REQUIRE((expires == 0) == (ttl == 0));
+  kv::WriteOrder order = keeping(put_of("new"));
+  if (has_context) order.context = old.context;
+  const kv::Written written = succeeded(t.write(n1, order));
+  CHECK(t.converged() == Values{"new"});
+  CHECK(t.expiry(n3, written) == expires);
+}
+
+TEST_CASE("a write keeps the expiry of a value that only the slowest replica has", "[keep]") {
+  Replicas t;
+  t.cluster.network().set_quality(n1, n2, {.least = 30ms, .most = 30ms});
+  t.cluster.network().set_quality(n2, n1, {.least = 0ms, .most = 0ms});
+  // Lost frames: a clogged link would also hold back the replica's response to the read.
+  t.cluster.network().isolate(n2);
+  kv::Put put{{"b", "k"}, SharedBytes(std::string("old")), "text/plain", {}, 1, {}};
+  put.ttl_seconds = 600;
+  t.cluster.scheduler().run_for(5s);
+  REQUIRE(sim::run(t.cluster.scheduler(), sim::outside, t.cluster.pause_hints(n2, {}, true), 1s));
+  const kv::Written old = succeeded(
+      sim::run(t.cluster.scheduler(), sim::outside, t.cluster.put(n2, put, 3s), 10s)
+          .value()
+          .value());
+  const WallTime expires = t.expiry(n2, old);
+  t.cluster.network().heal();
+  Loop& loop = t.cluster.machine(n1).world().loop(0);
+  REQUIRE(t.cluster.scheduler().run_until([&] { return loop.peers().reachable(n2); }, 30s));
+  REQUIRE(t.values(n1, 1).empty());
+  const kv::Written written = succeeded(t.write(n1, keeping(put_of("new"), old.context)));
+  t.cluster.scheduler().run_for(100ms);
+  CHECK(t.expiry(n1, written) == expires);
+}
+
+TEST_CASE("a write keeps the latest expiry of the siblings that it replaces", "[keep]") {
+  Replicas t;
+  const std::string before = t.read(n1, 3).context;
+  const auto add_sibling = [&](std::uint64_t ttl) {
+    kv::WriteOrder order = expiring(put_of(std::to_string(ttl)), ttl);
+    order.context = before;
+    order.w = 3;
+    return t.expiry(n1, succeeded(t.write(n1, order)));
+  };
+  const auto kept = [&](std::optional<std::string> context) {
+    kv::WriteOrder order = keeping(put_of("new"), std::move(context));
+    order.w = 3;
+    return t.expiry(n2, succeeded(t.write(n2, order)));
+  };
+  const WallTime latest = add_sibling(900);
+  add_sibling(600);
+  const std::string both = t.read(n1, 3).context;
+  SECTION("with a context, only of those that it covers") {
+    add_sibling(0);
+    CHECK(kept(both) == latest);
+  }
+  SECTION("never, if one never expires") {
+    add_sibling(0);
+    CHECK(kept({}) == 0);
+  }
+  SECTION("also if a concurrent write has replaced them first") {
+    CHECK(kept(both) == latest);
+    CHECK(kept(both) == latest);
+    CHECK(t.values(n1, 3).size() == 2);
+  }
+}
+
+TEST_CASE("a write that keeps the TTL of an absent key gets the bucket's", "[keep]") {
+  Replicas t;
+  t.set_bucket(cluster::Conflicts::siblings, 60);
+  SECTION("never written") {}
+  SECTION("expired") { succeeded(t.write(n1, expiring(put_of("old"), 1))); }
+  SECTION("deleted") {
+    succeeded(t.write(n1, keyed(expiring(put_of("old"), 0), "first")));
+    succeeded(t.write(n1, keyed(delete_of(), "second")));
+  }
+  t.cluster.scheduler().run_for(3s);
+  const WallTime began = t.cluster.clock().wall();
+  const kv::Written written = succeeded(t.put_keeping(n3, 3));
+  CHECK_FALSE(written.existed);
+  CHECK(t.expiry(n1, written) >= began + 59'000'000);
+  CHECK(t.expiry(n1, written) <= began + 62'000'000);
+}
+
+TEST_CASE("a retry and a hint of a write carry the expiry that it kept", "[keep]") {
+  Replicas t;
+  kv::WriteOrder old = expiring(put_of("old"), 600);
+  old.w = 3;
+  const WallTime expires = t.expiry(n1, succeeded(t.write(n1, old)));
+  t.cluster.kill(n1);
+  t.cluster.scheduler().run_for(5s);
+  const kv::WriteOrder order = keyed(keeping(put_of("new")), "once");
+  const kv::Written written = succeeded(t.write(n2, order));
+  CHECK(succeeded(t.write(n3, order)).etag == written.etag);
+  t.cluster.start(n1);
+  REQUIRE(t.cluster.wait(30s, [&] { return t.cluster.serving().size() == 3; }));
+  CHECK(t.converged() == Values{"new"});
+  for (const NodeId node : {n1, n2, n3}) CHECK(t.expiry(node, written) == expires);
+}
+
+TEST_CASE("a write that keeps the TTL does nothing without a majority to read from", "[keep]") {
+  Replicas t;
+  t.cluster.network().isolate(n1);
+  t.cluster.scheduler().run_for(5s);
+  succeeded(t.write(n2, expiring(put_of("old"), 600)));
+  const kv::Outcome<kv::Written> outcome = t.put_keeping(n1, 1);
+  REQUIRE(outcome.has_error());
+  CHECK(outcome.error().code == kv::FailureCode::quorum_not_met);
+  CHECK_FALSE(outcome.error().indeterminate);
+  t.cluster.network().heal();
+  CHECK(t.converged() == Values{"old"});
+}
+
+TEST_CASE("keeping the TTL is rejected below feature level 3", "[keep]") {
+  SimClusterOptions options;
+  options.founded_at_level_1 = true;
+  Replicas t(1, options);
+  REQUIRE(t.cluster.node(n1).metadata().view()->feature_level() < 3);
+  const kv::Outcome<kv::Written> outcome = t.put_keeping(n1);
+  REQUIRE(outcome.has_error());
+  CHECK(outcome.error().code == kv::FailureCode::invalid_argument);
+  CHECK(outcome.error().detail.find("feature level 3") != std::string::npos);
 }
 
 }  // namespace

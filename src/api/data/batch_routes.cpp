@@ -130,8 +130,8 @@ bool is_strict(const Services& services, const kv::KeyName& name) {
 }
 
 /// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
-/// or is wrong: carry_out() tells that. A write with an idempotency key, or a strict one, first
-/// reads from other replicas, so the Batcher bounds how many of those run at once.
+/// or is wrong: carry_out() tells that. A write that has an idempotency key, keeps the TTL or is
+/// strict first reads from other replicas, so the Batcher bounds how many of those run at once.
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
   if (kv::check_name(item.name) || is_strong_bucket(batch.services, item.name.bucket))
@@ -141,7 +141,8 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (!order) return std::nullopt;
   auto* const put = std::get_if<kv::Put>(&order->operation);
   auto* const remove = std::get_if<kv::Remove>(&order->operation);
-  if (!(put != nullptr ? put->terms : remove->terms).idempotency_key.empty()) return std::nullopt;
+  const kv::WriteTerms& terms = put != nullptr ? put->terms : remove->terms;
+  if (!terms.idempotency_key.empty() || terms.keep_ttl) return std::nullopt;
   if (!(put != nullptr ? put->context : remove->context) && is_strict(batch.services, item.name))
     return std::nullopt;
   return put != nullptr ? kv::Write(std::move(*put)) : kv::Write(std::move(*remove));

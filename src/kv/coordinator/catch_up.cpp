@@ -87,7 +87,11 @@ Task<Outcome<DotSet>> merge_others(Collaborators with, Placed placed, Lookup loo
   if (lookup == Lookup::reachable) enough = std::min(enough, told + open.replicas);
   DotSet contexts;
   Instant until = deadline;
-  while (told < enough ? open.replicas > 0 : open.stand_ins > 0) {
+  const auto awaits_more = [&] {
+    if (told < enough) return open.replicas > 0;
+    return open.stand_ins > 0 || (lookup == Lookup::all && open.replicas > 0);
+  };
+  while (awaits_more()) {
     const Instant now = with.loop.clock().now();
     if (told >= enough) until = std::min(until, now + std::max(grace, now - began));
     std::optional<Answer> answer = co_await answers->next(until);

@@ -42,6 +42,7 @@ LocalTerms local_terms(const WriteOrder& order, const cluster::BucketProperties&
   terms.durability = on_disk(demands.durability);
   terms.conflicts = bucket.conflicts;
   terms.require_context = bucket.require_context;
+  terms.keep_ttl = order.terms.keep_ttl;
   terms.siblings_max = bucket.siblings_max;
   terms.ttl_seconds = ttl_of(order, bucket);
   terms.restored_expiry = order.terms.restored_expiry;

@@ -39,6 +39,9 @@ std::optional<Failure> unreachable_quorum(const writing::PendingWrite& write, No
   const std::size_t votes = votes_possible(write.placed, self, demands.sloppy, reachable);
   if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
   if (primaries < demands.pw) return quorum_not_met(primaries, demands.pw, false);
+  const std::size_t majority = quorum_size(0, replicas.size());
+  if (needs_majority(write.lookup) && primaries < majority)
+    return quorum_not_met(primaries, majority, false);
   return std::nullopt;
 }
 
@@ -181,6 +184,9 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
       return write->finish(writing::stale_epoch(order.epoch, false));
   } else {
     if (strong) return write->finish(strong_bucket(order.name.bucket));
+    // Only at the origin: a coordinator's view may be older.
+    if (auto wrong = check_level(order.terms, placed.view->feature_level()))
+      return write->finish(std::move(*wrong));
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
   }
@@ -233,7 +239,7 @@ bool WritePipeline::route(const WritePtr& write) {
   if (!write->from_peer && !write->repeats) write->order.last_resort = write->choice.last_resort();
   if (*coordinator == with_.self)
     local_.push_back(write);
-  else if (write->order.terms.idempotency_key.empty())
+  else if (write->order.terms.idempotency_key.empty() && !write->order.terms.keep_ttl)
     forwards_.add(write, to_integer(*coordinator), writing::size_of(write->order));
   else  // its coordinator reads from other replicas first, which would delay a bundle's reply
     forwards_.add(write, to_integer(*coordinator), writing::Grouper::bytes_max);
@@ -252,7 +258,7 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
 /// are up and full: readers ask them, and would not find the write. Nor for a write that must
 /// read from a majority of them.
 void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failure) {
-  const bool stands_in = write->demands.sloppy && write->lookup != Lookup::majority &&
+  const bool stands_in = write->demands.sloppy && !needs_majority(write->lookup) &&
                          !writing::is_stale(failure) && !writing::is_full(failure) &&
                          !write->placed.replicas.contains(with_.self);
   if (!stands_in) return fail(write, failure);

@@ -51,6 +51,9 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
 }
 
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
+  // The expiry is fixed with the dot, so votes would come too late. A context does not help: it
+  // names the replaced values without their expiries, and may name one that only one replica has.
+  if (order.terms.keep_ttl) return Lookup::all;
   // A repeated write could show strict readers a replaced value again.
   if (!order.context && is_strict_write(demands.pw, placed.replicas.writes.size()))
     return Lookup::majority;
@@ -90,6 +93,13 @@ std::optional<Failure> check_sizes(const WriteOrder& order,
     return invalid_request("the TTL may be at most " + std::to_string(ttl_seconds_max) +
                            " seconds; 0 means no expiry");
   return std::nullopt;
+}
+
+std::optional<Failure> check_level(const WriteTerms& terms, unsigned feature_level) {
+  if (!terms.keep_ttl || feature_level >= 3) return std::nullopt;
+  return invalid_request(
+      "keeping a key's TTL needs feature level 3: once all nodes run this release, raise it (ouro "
+      "cluster feature-level 3)");
 }
 
 std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket) {

@@ -37,11 +37,13 @@ enum class Lookup : std::uint8_t {
   votes,      ///< Replicas report them with their votes, and the write is repeated.
   reachable,  ///< It first reads from a majority, or from as many replicas as can be reached.
   majority,   ///< It first reads from a majority, and fails without one.
+  all,        ///< The same, but it also waits briefly for the remaining replicas.
 };
 
-/// Also of a write with a context, which reads first if it has an idempotency key.
+/// Also of a write with a context, which reads first if it has an idempotency key or keeps the TTL.
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands);
 inline bool reads_first(Lookup lookup) { return lookup >= Lookup::reachable; }
+inline bool needs_majority(Lookup lookup) { return lookup >= Lookup::majority; }
 
 /// What the engine must do for it.
 engine::Durability on_disk(cluster::Durability durability);
@@ -49,6 +51,9 @@ engine::Durability on_disk(cluster::Durability durability);
 /// Failure invalid_argument if a part of the write is larger than its bucket, or the format, takes.
 std::optional<Failure> check_sizes(const WriteOrder& order,
                                    const cluster::BucketProperties& bucket);
+
+/// Failure invalid_argument if some member of a cluster at `feature_level` would ignore a term.
+std::optional<Failure> check_level(const WriteTerms& terms, unsigned feature_level);
 
 /// How long the write's value lives, in seconds; 0: for ever.
 std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket);

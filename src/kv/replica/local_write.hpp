@@ -24,6 +24,7 @@ struct LocalTerms {
   engine::Durability durability = engine::Durability::disk;
   cluster::Conflicts conflicts = cluster::Conflicts::siblings;
   bool require_context = false;               ///< If the key has a value.
+  bool keep_ttl = false;                      ///< As WriteTerms::keep_ttl.
   std::size_t siblings_max = 64;              ///< Values that the key may have after the write.
   std::uint64_t ttl_seconds = 0;              ///< From the time of the write; 0: for ever.
   std::optional<WallTime> restored_expiry{};  ///< As WriteTerms::restored_expiry.

@@ -89,6 +89,25 @@ bool goes_by_time(const LocalWrite& write) {
          (write.value && !write.value->idempotency_key.empty());
 }
 
+/// The expiry that a write with keep_ttl takes over: the latest of the visible values that it
+/// replaces, where 0 is never. Nothing if the key has no visible value.
+std::optional<WallTime> kept_expiry(const Object& object, const LocalWrite& write) {
+  std::vector<const Sibling*> values =
+      shown(object.live, write.terms.conflicts, write.time->earliest);
+  const auto stays = [&write](const Sibling* value) {
+    return write.context && !write.context->contains(value->dot);
+  };
+  // If a concurrent write has already replaced what the context covers, its values stand in.
+  // Otherwise two racing updates of an expiring key would leave a sibling that never expires.
+  if (!std::ranges::all_of(values, stays)) std::erase_if(values, stays);
+  std::optional<WallTime> latest;
+  for (const Sibling* value : values) {
+    if (value->expires == 0) return 0;
+    latest = std::max<WallTime>(latest.value_or(0), value->expires);
+  }
+  return latest;
+}
+
 Error stamps_ahead() {
   return {ErrorCode::unreachable,
           "this node issued timestamps far ahead of its clock: another replica must coordinate"};
@@ -198,6 +217,8 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
     value.expires = end_of_delete(object.live, now.latest);
   else if (write.terms.restored_expiry)
     value.expires = *write.terms.restored_expiry;
+  else if (const auto kept = write.terms.keep_ttl ? kept_expiry(object, write) : std::nullopt)
+    value.expires = *kept;
   else if (write.terms.ttl_seconds > 0)
     value.expires = now.latest + write.terms.ttl_seconds * second;
 }

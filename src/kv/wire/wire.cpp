@@ -127,6 +127,7 @@ Message encode(const WriteOrder& order) {
   proto.set_meta(order.meta);
   proto.set_last_resort(order.last_resort);
   if (order.terms.restored_expiry) proto.set_restored_expiry(*order.terms.restored_expiry);
+  proto.set_keep_ttl(order.terms.keep_ttl);
   Message message = pack(MessageKind::write, proto);
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -151,6 +152,7 @@ Result<WriteOrder> decode_write(const Message& message) {
   order.meta = proto->meta();
   order.last_resort = proto->last_resort();
   if (proto->has_restored_expiry()) order.terms.restored_expiry = proto->restored_expiry();
+  order.terms.keep_ttl = proto->keep_ttl();
   order.trace = trace_of(*proto);
   return order;
 }

@@ -1,5 +1,6 @@
 #include "kv/coordinator/batch_path.hpp"
 
+#include "base/check.hpp"
 #include "kv/model/failure.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -46,6 +47,7 @@ Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
   // Operations refer to what their owner holds: all must have ended, whatever the time.
   std::optional<bool> ended;
   while (!ended) ended = co_await batch->ended.next(clock_.now() + long_time);
+  check(batch->next == count && batch->under_way == 0);
   co_return Outcome<void>();
 }
 

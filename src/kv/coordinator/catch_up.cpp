@@ -1,5 +1,6 @@
 #include "kv/coordinator/catch_up.hpp"
 
+#include "base/check.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
@@ -97,7 +98,9 @@ Task<Outcome<DotSet>> merge_others(Collaborators with, Placed placed, Lookup loo
     std::optional<Answer> answer = co_await answers->next(until);
     if (!answer && told >= enough) break;
     if (!answer) co_return too_late(told, enough, false);
-    --(answer->kept ? open.stand_ins : open.replicas);
+    std::size_t& unanswered = answer->kept ? open.stand_ins : open.replicas;
+    check(unanswered > 0);
+    --unanswered;
     if (!answer->fetched) continue;
     // Even with equal digests: it may know of a delete that other replicas lack.
     contexts.add(answer->fetched->context);
@@ -126,6 +129,7 @@ Task<void> tell(Task<Outcome<DotSet>> merging, std::shared_ptr<Outcomes> ended) 
 // waits. So that goes on by itself.
 Task<Outcome<DotSet>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
                                Instant deadline) {
+  check(reads_first(lookup) && placed.replicas.contains(with.self));
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
   with.nursery.spawn(tell(merge_others(with, placed, lookup, deadline), ended));
   std::optional<Outcome<DotSet>> outcome = co_await ended->next(deadline);

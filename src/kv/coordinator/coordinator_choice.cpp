@@ -1,5 +1,7 @@
 #include "kv/coordinator/coordinator_choice.hpp"
 
+#include "base/check.hpp"
+
 namespace ouro::kv::writing {
 namespace {
 
@@ -27,6 +29,7 @@ std::optional<NodeId> CoordinatorChoice::current() const {
 
 bool CoordinatorChoice::advance(const Failure& failure, bool delivered) {
   if (delivered && !is_stale(failure) && !is_unfit(failure)) return false;
+  check(next_ < order_.size() && !failure.indeterminate);  // or the write could take effect twice
   // If two are overloaded a third is not asked: refusals are work as well.
   if (is_busy(failure) && std::exchange(met_busy_, true)) return false;
   // The one that deferred to others does it after all if the last of them is down or unfit.

@@ -1,5 +1,6 @@
 #include "kv/coordinator/pending_write.hpp"
 
+#include "base/check.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
@@ -30,6 +31,23 @@ bool has_room(const Group& group, const PendingWrite& write, std::size_t bytes) 
   };
   return group.writes.size() < Grouper::writes_max && group.bytes + bytes <= Grouper::bytes_max &&
          std::ranges::none_of(group.writes, same_key);
+}
+
+/// A write gets at most one dot: once its votes are counted, it is neither routed nor committed
+/// again. A repeat or a new epoch continues in a successor.
+bool may_enter(const PendingWrite& write, Phase next) {
+  switch (next) {
+    case Phase::waiting:
+      return !write.tally || (write.phase == Phase::replicating && write.tally->stale());
+    case Phase::committing:
+      return write.phase == Phase::waiting && !write.tally;
+    case Phase::replicating:
+      return write.tally && well_formed(write.local.dot) &&
+             (write.phase != Phase::waiting || !write.tally->stale());
+    case Phase::done:
+      return true;
+  }
+  return false;
 }
 
 /// The outcome of a repeated write, whose first round had its quorum and found a value.
@@ -69,6 +87,7 @@ PendingWrite::PendingWrite(WriteOrder asked, Instant until, bool forwarded)
 
 void PendingWrite::enter(Phase next, Instant next_alarm) {
   if (phase == Phase::done) return;
+  check(may_enter(*this, next));
   phase = next;
   alarm = next_alarm;
   if (waiter != nullptr && alarm < waiter->until) waiter->timer.wake();
@@ -80,14 +99,20 @@ void PendingWrite::await_step() {
 
 void PendingWrite::finish(Outcome<Written> result) {
   if (phase == Phase::done) return;
+  // After a definite failure the origin tries another coordinator, so nothing may have been written.
+  const bool may_be_written = tally || phase == Phase::committing;
+  check(result || result.error().indeterminate || !may_be_written);
   enter(Phase::done, Instant::max());
   if (repeats) result = after_first_round(std::move(result));
   outcome.emplace(std::move(result));
   Waiter* const waiting = std::exchange(waiter, nullptr);
-  if (waiting != nullptr && --waiting->open == 0) waiting->timer.wake();
+  if (waiting == nullptr) return;
+  check(waiting->open > 0 && waiting->writes[slot].get() == this);
+  if (--waiting->open == 0) waiting->timer.wake();
 }
 
 WritePtr PendingWrite::successor() {
+  check(phase != Phase::done && tally.has_value());
   WritePtr next = std::make_shared<PendingWrite>(order, deadline, from_peer);
   next->slack = slack;
   next->lookup = lookup;
@@ -102,10 +127,12 @@ WritePtr PendingWrite::successor() {
 }
 
 Outcome<Written> PendingWrite::tally_outcome() const {
+  check(phase == Phase::replicating && tally.has_value());
   const WriteQuorum& quorum = tally->quorum().critical();
   if (tally->quorum().state() != WriteState::met)
     return tally->open() ? too_late(quorum.acknowledged(), quorum.required(), true)
                          : quorum_not_met(quorum.acknowledged(), quorum.required(), true);
+  check(quorum.acknowledged() >= quorum.required());
   Written written;
   written.existed = local.existed;
   written.siblings = static_cast<unsigned>(local.siblings);

@@ -46,7 +46,7 @@ enum class Phase : std::uint8_t {
 struct PendingWrite {
   PendingWrite(WriteOrder asked, Instant until, bool forwarded);
 
-  // Transitions. They do nothing once the write is done.
+  // Transitions. They do nothing once the write is done; illegal ones fail a check().
   void enter(Phase next, Instant next_alarm);
   /// Enters Phase::waiting. Its alarm rings only if the step was dropped because of a shutdown.
   void await_step();

@@ -1,5 +1,6 @@
 #include "kv/coordinator/read_path.hpp"
 
+#include "base/check.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
@@ -244,6 +245,7 @@ class Reading {
   Epoch arc_epoch() const { return question_.placed.view->changed_at(question_.placed.arc.arc); }
 
   void ask_next(bool digest_only) {
+    check(next_ < order_.size());
     const ReadReplica replica = order_[next_++];
     if (!replica.primary || !replica.local || !question_.at_hand) {
       request(replica, digest_only && !replica.local);
@@ -287,6 +289,7 @@ class Reading {
   }
 
   void take(FetchResult answer) {
+    check(outstanding_ > 0);
     --outstanding_;
     (answer.node == with_.self ? journey_.storage : journey_.replica) = answer.time;
     if (answer.fetched && answer.fetched->unconfirmed) quorum_.mark_unconfirmed(answer.node);
@@ -303,6 +306,7 @@ class Reading {
   }
 
   void take(RepairResult repaired) {
+    check(outstanding_ > 0);
     --outstanding_;
     stale_ = stale_ || (!repaired.status && repaired.status.error().code == ErrorCode::stale_epoch);
     quorum_.end_repair(repaired.node, repaired.status.has_value());
@@ -348,6 +352,8 @@ class Reading {
   }
 
   Found found() const {
+    check(quorum_.answered() >= question_.demands.r &&
+          quorum_.primaries_answered() >= question_.demands.pr);
     Found found = found_of(question_.placed, quorum_.answer(), quorum_.context(), question_.as_of);
     found.answered = static_cast<unsigned>(quorum_.answered());
     found.primaries = static_cast<unsigned>(quorum_.primaries_answered());

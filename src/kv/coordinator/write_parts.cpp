@@ -1,5 +1,6 @@
 #include "kv/coordinator/write_parts.hpp"
 
+#include "base/check.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
@@ -66,8 +67,11 @@ Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& 
       removed_(placed.view->node(self) == nullptr) {}
 
 void Tally::take(const Answer& answer) {
-  here_ = here_ || answer.node == self_;
-  if (!answer.early) std::erase(waited_for_, answer.node);
+  // Each replica gives one final answer.
+  if (answer.node == self_)
+    check(!std::exchange(here_, true));
+  else if (!answer.early)
+    check(std::erase(waited_for_, answer.node) == 1);
   if (answer.status) {
     if (!answer.context.empty()) missed_.add(answer.context);
     return quorum_.acknowledge(answer.node);

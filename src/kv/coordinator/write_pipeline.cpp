@@ -237,6 +237,7 @@ bool WritePipeline::route(const WritePtr& write) {
   const std::optional<NodeId> coordinator = write->choice.current();
   if (!coordinator) return false;
   if (!write->from_peer && !write->repeats) write->order.last_resort = write->choice.last_resort();
+  check(*coordinator == with_.self || !(write->from_peer || write->repeats));  // forwarded once
   if (*coordinator == with_.self)
     local_.push_back(write);
   else if (write->order.terms.idempotency_key.empty() && !write->order.terms.keep_ttl)
@@ -327,6 +328,7 @@ Task<void> WritePipeline::prepare(WritePtr write) {
     co_return write->finish(valid.error());
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
   if (!placed.replicas.contains(with_.self)) {
+    check(!needs_majority(write->lookup));
     LocalObject held = co_await held_elsewhere(with_, placed, deadline);
     write->elsewhere = std::make_unique<LocalObject>(std::move(held));
   } else if (reads_first(write->lookup)) {
@@ -361,6 +363,7 @@ void WritePipeline::commit(writing::Group group) {
     if (!local) write->finish(local.error());
     if (now >= write->deadline) write->finish(too_late(0, write->demands.w, false));
     if (write->phase == writing::Phase::done) continue;
+    check(write->placed.replicas.contains(with_.self) != (write->elsewhere != nullptr));
     local->deadline = write->deadline;
     local->time = time;
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
@@ -388,6 +391,7 @@ void WritePipeline::commit(writing::Group group) {
 void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> reports) {
   const Instant now = with_.loop.clock().now();
   for (WriteProgress& report : reports) {
+    check(report.index < commit.writes.size() && (!report.status || commit.open > 0));
     const WritePtr& write = commit.writes[report.index];
     if (report.coordinated && write->phase == writing::Phase::committing) {
       write->local = std::move(*report.coordinated);
@@ -412,6 +416,7 @@ void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> repor
 // 5. Replicate: see Replicator.
 
 void WritePipeline::replicate(const WritePtr& write, Instant now) {
+  check(!write->tally);
   write->tally.emplace(write->placed, write->order, write->demands, with_.self);
   write->enter(writing::Phase::replicating, time_for_stand_ins(now, write->deadline));
   if (write->tally->waited_for().empty()) return;

@@ -167,6 +167,8 @@ kv_units = {
     'feed/news_round.cpp',
     'feed/pulse.cpp',
     'feed/subscription.cpp',
+    'feed/value_backlog.cpp',
+    'feed/value_reader.cpp',
     'feed/watch_path.cpp',
     'transfer/hand_over.cpp',
     'transfer/mover.cpp',

@@ -9,6 +9,10 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+# Watches with values, and Ouro-TTL: keep.
+test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Backup destinations: S3 and STS as mocks on loopback, and directories.
 foreach name : ['backup_destination', 's3_mock']
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],

@@ -1,6 +1,7 @@
 // Many lasting watches on one node: what they share, and when they fail.
 #include "cluster/state/commands.hpp"
 #include "kv/feed/subscription.hpp"
+#include "kv/feed/value_backlog.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/many/changes.hpp"
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,8 @@ struct Client {
   std::string cursor = "now";
   Duration poll{};  ///< The timeout of long polls; zero for a stream.
   bool paused = false;
+  bool values = false;
+  std::size_t batch_events_max = 0, batch_bytes_max = 0;  ///< Of the batches with several events.
   std::vector<kv::ChangeEvent> events{};
   std::optional<kv::Failure> failure{};
   std::string ended{};
@@ -50,6 +54,7 @@ Task<void> follow(kv::Watcher& watcher, Clock& clock, std::shared_ptr<Client> cl
     if (!feed) {
       kv::Watch request{bucket, client->prefix, client->cursor, clock.now() + 5s};
       request.brief = polls && client->poll < 1s;
+      request.values = client->values;
       auto opened = co_await watcher.watch(std::move(request));
       if (!opened) {
         client->failure = opened.error();
@@ -61,6 +66,13 @@ Task<void> follow(kv::Watcher& watcher, Clock& clock, std::shared_ptr<Client> cl
     const Duration wait = polls ? client->poll : 15s;
     kv::Changes changes = co_await feed->next(clock.now() + wait);
     client->events.insert(client->events.end(), changes.events.begin(), changes.events.end());
+    if (changes.events.size() > 1) {
+      std::size_t bytes = 0;
+      for (const kv::ChangeEvent& event : changes.events)
+        for (const kv::FoundValue& value : event.values) bytes += value.value.size();
+      client->batch_bytes_max = std::max(client->batch_bytes_max, bytes);
+      client->batch_events_max = std::max(client->batch_events_max, changes.events.size());
+    }
     client->resync = client->resync || changes.resync;
     const kv::Outcome<std::string> cursor = co_await feed->cursor(clock.now() + 2s);
     check(cursor.has_value());
@@ -97,9 +109,9 @@ struct Watched {
   }
 
   /// Replaces the key's value, and returns the new ETag.
-  std::string put(const std::string& key, NodeId at = n2) {
+  std::string put(const std::string& key, NodeId at = n2, const std::string& value = "value") {
     std::optional<std::string>& context = contexts[key];
-    auto putting = cluster.put(at, {bucket, key}, "value", context, 5s);
+    auto putting = cluster.put(at, {bucket, key}, value, context, 5s);
     const auto done = sim::run(cluster.scheduler(), sim::outside, std::move(putting), 1min);
     REQUIRE((done && *done && **done));
     context = (**done)->context;
@@ -289,6 +301,118 @@ TEST_CASE("an idle watch outlasts the doubling of the arcs, and ends with the bu
   watched.run_for(1s);
   CHECK(client->ended == "the bucket no longer has watch enabled");
   CHECK_FALSE(client->failure);
+}
+
+TEST_CASE("watches with values get each key once, in bounded batches", "[values]") {
+  const bool large = GENERATE(false, true);
+  CAPTURE(large);
+  Watched watched;
+  const auto start = watched.watch(n3, {"", "now", 10ms});
+  watched.run_for(500ms);
+  const std::string beginning = start->cursor;
+  Clients clients{watched.watch(n1, {.values = true}),
+                  watched.watch(n1, {.paused = true, .values = true})};
+  watched.run_for(500ms);
+  const std::size_t count = large ? 7 : 3 * kv::ValueBacklog::batch_events_max;
+  std::map<std::string, std::string> values;  // by key and ETag
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    std::string value = key;
+    if (large) value.resize(i == 0 ? kv::value_size_max : std::size_t{1500} << 10, '.');
+    values[key + watched.put(key, n2, value)] = value;
+  }
+  watched.run_for(1s);
+  clients[1]->paused = false;
+  for (const std::string& since : {beginning, std::string("0")})
+    for (const Duration poll : {0ms, 100ms, 5000ms})
+      clients.push_back(watched.watch(n1, {.cursor = since, .poll = poll, .values = true}));
+  watched.run_for(10s);
+  for (std::size_t index = 0; index < clients.size(); ++index) {
+    CAPTURE(index);
+    const Client& client = *clients[index];
+    const std::vector<std::string> keys = client.keys();
+    CHECK(keys.size() == count);
+    CHECK(std::set(keys.begin(), keys.end()).size() == count);
+    CHECK(std::ranges::all_of(client.events, [&](const kv::ChangeEvent& event) {
+      return event.values.size() == 1 &&
+             event.values[0].value.view() == values.at(event.key + event.etag);
+    }));
+    CHECK(client.batch_events_max <= kv::ValueBacklog::batch_events_max);
+    CHECK(client.batch_bytes_max <= kv::ValueBacklog::batch_bytes_max);
+  }
+}
+
+TEST_CASE("values are read only for watches that ask, and those share the reads", "[values]") {
+  SimClusterOptions options;
+  options.n = 1;  // so that most values must cross the network to reach the watches
+  Watched watched(1, options);
+  const std::string value(std::size_t{64} << 10, 'v');
+  const auto bytes_for_values = [&] {
+    watched.run_for(1s);
+    const std::uint64_t before = watched.cluster.network().bytes_sent();
+    for (int i = 0; i < 20; ++i) {
+      watched.put("k" + std::to_string(i), n2, value);
+      watched.run_for(100ms);
+    }
+    return watched.cluster.network().bytes_sent() - before;
+  };
+  const std::uint64_t unwatched = bytes_for_values();
+  const auto plain = watched.watch(n1);
+  const auto elsewhere = watched.watch(n1, {.prefix = "other/", .values = true});
+  const std::uint64_t without = bytes_for_values();
+  CHECK(without < unwatched + 2 * value.size());
+  REQUIRE(plain->events.size() == 20);
+  CHECK(plain->events.back().values.empty());
+  Clients clients;
+  for (int i = 0; i < 50; ++i) clients.push_back(watched.watch(n1, {.values = true}));
+  const std::uint64_t with = bytes_for_values();
+  CHECK(with > without + 5 * value.size());
+  CHECK(with < without + 2 * 20 * value.size());
+  for (const auto& client : clients) CHECK(client->events.size() == 20);
+}
+
+TEST_CASE("a watch that cannot read its values fails, and its cursor is before them", "[values]") {
+  Watched watched;
+  const auto client = watched.watch(n1, {.paused = true, .values = true});
+  watched.run_for(1s);
+  watched.put("key");
+  watched.run_for(1s);
+  watched.cluster.network().isolate(n1);
+  client->paused = false;
+  watched.run_for(15s);
+  CHECK(cannot_know(*client));
+  CHECK(client->events.empty());
+  const auto resumed = watched.watch(n3, {.cursor = client->cursor, .values = true});
+  watched.run_for(1s);
+  CHECK(resumed->keys() == std::vector<std::string>{"key"});
+}
+
+TEST_CASE("busy keys with large values do not starve the other keys of a long poll", "[values]") {
+  const auto listed_since = std::make_shared<const kv::DotSet>();
+  std::set<std::string> first;
+  for (std::uint64_t random = 0; random < 6; ++random) {
+    kv::ValueBacklog backlog;
+    backlog.add({"busy", 0, kv::value_size_max, {{{n1, 1}, 1}}});
+    backlog.add({"listed first", 1, 1, {}, listed_since, "a"});
+    backlog.add({"listed second", 1, 1, {}, listed_since, "b"});
+    backlog.add({"quiet", 2, 1, {{{n1, 1}, 1}}});
+    backlog.seal(random);
+    first.insert(backlog.peek(1, 0).front().key);
+  }
+  CHECK(first == std::set<std::string>{"busy", "listed first", "quiet"});
+}
+
+TEST_CASE("below feature level 3 only watches with values are rejected", "[values]") {
+  SimClusterOptions options;
+  options.founded_at_level_1 = true;
+  Watched watched(1, options);
+  const auto plain = watched.watch(n1), with_values = watched.watch(n1, {.values = true});
+  watched.run_for(1s);
+  watched.put("key");
+  watched.run_for(1s);
+  CHECK(plain->keys() == std::vector<std::string>{"key"});
+  REQUIRE(with_values->failure);
+  CHECK(with_values->failure->code == kv::FailureCode::invalid_argument);
 }
 
 }  // namespace ouro::node::watch_fanout_test

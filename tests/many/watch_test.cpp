@@ -14,6 +14,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace ouro::node::watch_test {
 namespace {
@@ -44,7 +45,8 @@ kv::Dot dot_of(const std::string& etag) {
 /// Clients that write, and one that follows them through whichever node runs.
 class Watching {
  public:
-  Watching(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+  Watching(SimCluster& cluster, std::uint64_t seed, bool values)
+      : cluster_(cluster), random_(seed), values_(values) {}
 
   /// Writes and deletes keys and remembers the latest acknowledged change of each.
   Task<void> write(Duration time) {
@@ -54,13 +56,16 @@ class Watching {
       const NodeId at = some_node();
       if (cluster_.running(at)) {
         std::optional<kv::Outcome<kv::Written>> done;
+        const std::string value = key + " " + std::to_string(++writes_);
         if (random_.one_in(4)) {
           done = co_await cluster_.remove(at, named(key), std::nullopt, 1s);
         } else {
-          done = co_await cluster_.put(at, named(key), "value", std::nullopt, 1s);
+          done = co_await cluster_.put(at, named(key), value, std::nullopt, 1s);
         }
-        if (done && *done && !(*done)->etag.empty())
+        if (done && *done && !(*done)->etag.empty()) {
           acknowledged_[key].push_back(dot_of((*done)->etag));
+          written_as_[key + (*done)->etag] = value;
+        }
       }
       co_await sleep_until(cluster_.clock(),
                            cluster_.clock().now() + Duration(random_.below(200'000'000)));
@@ -131,6 +136,38 @@ class Watching {
     return text;
   }
 
+  /// Events have values if and only if the watch asked for them. Each is the one that was written
+  /// under its ETag and is covered by the event's context, and none returns once it was replaced.
+  std::string wrong_values() {
+    const auto view = cluster_.node(cluster_.serving().front()).metadata().view();
+    std::string text;
+    for (const auto& [key, events] : told_) {
+      const std::uint64_t name = kv::place(view, named(key)).key_hash;
+      std::set<std::string> previous, replaced;
+      for (const kv::ChangeEvent& event : events) {
+        if (event.values.size() != (values_ ? event.siblings : 0) ||
+            event.exists != (event.siblings > 0))
+          text += key + " has the wrong number of values; ";
+        if (!event.values.empty() && event.values.front().etag != event.etag)
+          text += key + " has the ETag of another value; ";
+        const kv::DotSet context = *kv::decode_context(event.context, name);
+        std::set<std::string> present;
+        for (const kv::FoundValue& value : event.values) {
+          const auto known = written_as_.try_emplace(key + value.etag, value.value.view()).first;
+          if (known->second != value.value.view() || !known->second.starts_with(key + " "))
+            text += key + " has a value that was not written under its ETag; ";
+          if (!context.contains(dot_of(value.etag))) text += key + " has an older context; ";
+          if (replaced.contains(value.etag)) text += key + " has a replaced value again; ";
+          present.insert(value.etag);
+          ++values_checked;
+        }
+        for (const std::string& etag : std::exchange(previous, present))
+          if (!present.contains(etag)) replaced.insert(etag);
+      }
+    }
+    return text;
+  }
+
   std::size_t acknowledged() const {
     std::size_t count = 0;
     for (const auto& [key, dots] : acknowledged_) count += dots.size();
@@ -138,14 +175,20 @@ class Watching {
   }
 
   bool resynced = false;
+  std::size_t values_checked = 0;
 
  private:
   static kv::KeyName named(const std::string& key) { return {bucket, key}; }
-  static kv::Watch request(const std::string& since) { return {bucket, "", since, {}}; }
+  kv::Watch request(const std::string& since) const {
+    return {bucket, "", since, {}, false, values_};
+  }
   NodeId some_node() { return cluster_.nodes()[random_.below(cluster_.nodes().size())]; }
 
   SimCluster& cluster_;
   SeededRandom random_;
+  bool values_;
+  std::size_t writes_ = 0;
+  std::map<std::string, std::string> written_as_;             // values, by key and ETag
   std::map<std::string, std::vector<kv::Dot>> acknowledged_;  // puts
   std::map<std::string, std::vector<kv::ChangeEvent>> told_;
   bool written_ = false;
@@ -166,7 +209,7 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
   const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
   const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
   const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 200);
-  std::size_t acknowledged = 0;
+  std::size_t acknowledged = 0, values_checked = 0;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
     SeededRandom shape(seed);
@@ -175,7 +218,7 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
     options.loops = 1 + shape.below(2);
     SimCluster cluster(seed, options);
     make_watched(cluster);
-    Watching watching(cluster, shape.next());
+    Watching watching(cluster, shape.next(), seed % 2 == 0);
     // What was written and deleted before a client knows anything is never told.
     auto beginning = cluster.watch(NodeId(1), {bucket, "", "now", {}}, 1s);
     const auto begun = sim::run(cluster.scheduler(), sim::outside, std::move(beginning), 1min);
@@ -195,16 +238,19 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
     const std::string missing = watching.missing();
     CHECK(missing == "");
     CHECK(watching.outdated() == "");
+    CHECK(watching.wrong_values() == "");
+    values_checked += watching.values_checked;
     CHECK_FALSE(watching.resynced);
     if (!missing.empty()) break;
   }
   CHECK(acknowledged > count * 10);
+  if (count >= 10) CHECK(values_checked > count * 3);
 }
 
 TEST_CASE("a watch goes on while arcs move and are doubled") {
   SimCluster cluster(4);
   make_watched(cluster);
-  Watching watching(cluster, 4);
+  Watching watching(cluster, 4, GENERATE(false, true));
   auto beginning = cluster.watch(NodeId(1), {bucket, "", "now", {}}, 1s);
   const auto begun = sim::run(cluster.scheduler(), sim::outside, std::move(beginning), 1min);
   REQUIRE((begun && *begun));
@@ -218,6 +264,7 @@ TEST_CASE("a watch goes on while arcs move and are doubled") {
   CHECK(watching.missing() == "");
   CHECK(watching.outdated() == "");
   CHECK_FALSE(watching.resynced);
+  CHECK(watching.wrong_values() == "");
   CHECK(watching.acknowledged() > 50);
 }
 

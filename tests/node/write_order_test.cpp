@@ -283,10 +283,10 @@ TEST_CASE("a write keeps the expiry of a value that only the slowest replica has
   put.ttl_seconds = 600;
   t.cluster.scheduler().run_for(5s);
   REQUIRE(sim::run(t.cluster.scheduler(), sim::outside, t.cluster.pause_hints(n2, {}, true), 1s));
-  const kv::Written old = succeeded(
-      sim::run(t.cluster.scheduler(), sim::outside, t.cluster.put(n2, put, 3s), 10s)
-          .value()
-          .value());
+  const kv::Written old =
+      succeeded(sim::run(t.cluster.scheduler(), sim::outside, t.cluster.put(n2, put, 3s), 10s)
+                    .value()
+                    .value());
   const WallTime expires = t.expiry(n2, old);
   t.cluster.network().heal();
   Loop& loop = t.cluster.machine(n1).world().loop(0);

@@ -7,6 +7,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -19,31 +20,59 @@ using namespace std::chrono_literals;
 constexpr Duration heartbeat = 15s;
 // A cursor of a large ring has kilobytes: not after every change.
 constexpr Duration cursor_interval = 1s;
+constexpr Duration unsent_wait_max = 5s;
+constexpr Duration unsent_check_interval = 20ms;
+
+bool has_large_values(const ChangeBatch& changes) {
+  std::size_t bytes = 0;
+  for (const WatchEvent& event : changes.events)
+    for (const kv::FoundValue& each : event.state.values) bytes += each.value.size();
+  return bytes > Unsent::small;
+}
+
+/// Watches share a value, but each makes its own JSON of it, and one write wakes them all. They
+/// take turns within the limit on unsent responses. False if there is no room in time.
+Task<bool> await_unsent_room(const Unsent& unsent, Clock& clock) {
+  const Instant deadline = clock.now() + unsent_wait_max;
+  while (unsent.full() && clock.now() < deadline)
+    co_await sleep_until(clock, clock.now() + unsent_check_interval);
+  co_return !unsent.full();
+}
 
 /// The events, made as fast as the client takes them.
 class EventStream final : public HttpBodySource {
  public:
   EventStream(std::unique_ptr<ChangeSource> source, const Call& call)
-      : source_(std::move(source)), clock_(call.services.clock), asked_(call.asked) {}
+      : source_(std::move(source)),
+        clock_(call.services.clock),
+        unsent_(call.unsent),
+        asked_(call.asked) {}
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
     // At first without waiting, so that the client has a cursor from the beginning.
     const Duration wait = cursor_told_ && !ended_ ? heartbeat : Duration{};
     const ChangeBatch changes = co_await source_->next(wait);
-    std::string text = changes_events(changes);
     ended_ = ended_ || !changes.ended.empty() || changes.problem;
-    moved_ = moved_ || !text.empty();
+    moved_ = moved_ || !changes.events.empty() || changes.resync;
+    const bool is_last = ended_;  // a stop() from here on still gets its final cursor
+    std::string cursor_text;
     if (cursor_is_due(changes)) {
       const Checked<std::string> cursor = co_await source_->cursor();
-      if (cursor) text += cursor_event(*cursor);
+      if (cursor) cursor_text = cursor_event(*cursor);
       cursor_told_ = clock_.now();
       moved_ = !cursor;  // the client's last cursor stays valid until the next attempt
     }
+    const bool large = has_large_values(changes);
+    if (large) said_all_ = !co_await await_unsent_room(unsent_, clock_);
+    // Without the cursor, which is past these events.
+    if (said_all_) co_return SharedBytes(error_event(problem_of(too_much_unsent()), asked_));
+    std::string text = changes_events(changes) + cursor_text;
     if (changes.problem && changes.ended.empty()) text += error_event(*changes.problem, asked_);
-    said_all_ = ended_;
+    said_all_ = is_last;
     if (text.empty()) text = ": still here\n\n";
-    co_return SharedBytes(std::move(text));
+    SharedBytes piece(std::move(text));
+    co_return large ? unsent_.count(std::move(piece)) : piece;
   }
 
   void stop(HttpStop) override {
@@ -61,7 +90,8 @@ class EventStream final : public HttpBodySource {
   }
 
   std::unique_ptr<ChangeSource> source_;
-  const Clock& clock_;
+  Clock& clock_;
+  const Unsent unsent_;
   const Asked asked_;
   std::optional<Instant> cursor_told_;
   bool moved_ = false;  // since the cursor was told
@@ -80,7 +110,15 @@ Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration ti
     co_return problem_response(*changes.problem, call.asked);
   const Checked<std::string> cursor = co_await source.cursor();
   if (!cursor) co_return problem_response(cursor.error(), call.asked);
-  co_return json_response(call.asked, changes_json(changes, *cursor));
+  const bool large = has_large_values(changes);
+  if (large) {
+    const bool has_room = co_await await_unsent_room(call.unsent, call.services.clock);
+    if (!has_room) co_return problem_response(problem_of(too_much_unsent()), call.asked);
+    if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);
+  }
+  HttpResponse response = json_response(call.asked, changes_json(changes, *cursor));
+  if (large) response.body = call.unsent.count(std::move(response.body));
+  co_return response;
 }
 
 }  // namespace

@@ -99,7 +99,8 @@ void PendingWrite::await_step() {
 
 void PendingWrite::finish(Outcome<Written> result) {
   if (phase == Phase::done) return;
-  // After a definite failure the origin tries another coordinator, so nothing may have been written.
+  // After a definite failure the origin tries another coordinator, so nothing may have been
+  // written.
   const bool may_be_written = tally || phase == Phase::committing;
   check(result || result.error().indeterminate || !may_be_written);
   enter(Phase::done, Instant::max());

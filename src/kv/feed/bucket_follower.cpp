@@ -20,16 +20,26 @@ constexpr Duration follower_linger = 5s;
 constexpr Duration rest_per_arc = 1ms;
 constexpr Duration rest_max = 250ms;
 
+std::size_t memory_of(const SharedChange& change) {
+  const std::optional<ChangeEvent>& event = change.event;
+  return sizeof change + change.dots.intervals().size_bytes() +
+         (event ? event->key.size() + event->etag.size() + event->context.size() : 0);
+}
+
 }  // namespace
 
-SharedChange::SharedChange(std::size_t& total, ring::Arc in, DotSet writes,
-                           std::optional<ChangeEvent> state)
+SharedChange::SharedChange(std::size_t& total, ring::Arc in, KeyChange change)
     : arc(in),
-      dots(std::move(writes)),
-      event(std::move(state)),
+      dots(std::move(change.dots)),
+      event(std::move(change.event)),
+      value_bytes(change.value_bytes),
       total_(total),
-      size_(sizeof(SharedChange) + dots.intervals().size_bytes() +
-            (event ? event->key.size() + event->etag.size() + event->context.size() : 0)) {
+      size_(memory_of(*this)) {
+  total_ += size_;
+}
+
+SharedChange::SharedChange(std::size_t& total, ring::Arc in, DotSet writes)
+    : arc(in), dots(std::move(writes)), total_(total), size_(memory_of(*this)) {
   total_ += size_;
 }
 
@@ -156,8 +166,8 @@ bool BucketFollower::wants(std::string_view key) const {
 
 void BucketFollower::report(ArcReport report) {
   for (KeyChange& each : report.changes) {
-    const auto change = std::make_shared<const SharedChange>(
-        context_.queued_bytes, report.arc, std::move(each.dots), std::move(each.event));
+    const auto change =
+        std::make_shared<const SharedChange>(context_.queued_bytes, report.arc, std::move(each));
     find_prefix(subscribers_, change->event->key, [&change](FeedSubscriber* subscriber) {
       subscriber->deliver(change);
       return false;
@@ -166,7 +176,7 @@ void BucketFollower::report(ArcReport report) {
   }
   if (!report.lost.empty()) {
     const auto loss = std::make_shared<const SharedChange>(context_.queued_bytes, report.arc,
-                                                           std::move(report.lost), std::nullopt);
+                                                           std::move(report.lost));
     for (const auto& [prefix, subscriber] : subscribers_) subscriber->deliver(loss);
   }
   advance(report.arc, std::move(report.told));

@@ -19,7 +19,9 @@ namespace ouro::kv {
 /// A change in the queues of any number of subscribers. It counts its size in `total`.
 class SharedChange {
  public:
-  SharedChange(std::size_t& total, ring::Arc in, DotSet writes, std::optional<ChangeEvent> state);
+  SharedChange(std::size_t& total, ring::Arc in, KeyChange change);
+  /// For writes whose keys are not known.
+  SharedChange(std::size_t& total, ring::Arc in, DotSet writes);
   ~SharedChange() { total_ -= size_; }
   SharedChange(const SharedChange&) = delete;
   SharedChange& operator=(const SharedChange&) = delete;
@@ -27,6 +29,7 @@ class SharedChange {
   const ring::Arc arc;
   const DotSet dots;
   const std::optional<ChangeEvent> event;  ///< Nothing: the keys of these writes are not known.
+  const std::uint64_t value_bytes = 0;     ///< As KeyChange::value_bytes.
 
  private:
   std::size_t& total_;

@@ -228,7 +228,8 @@ Task<void> ChangeReader::read_keys(Round round) {
       key = std::move(*found++);
     else
       key.data_key = data_key;
-    changes.push_back({event_of(std::move(key), looked->seen), std::move(dots)});
+    changes.push_back(change_of(std::move(key), looked->seen));
+    changes.back().dots = std::move(dots);
   }
   finish(std::move(round), std::move(changes));
 }
@@ -295,13 +296,17 @@ void ChangeReader::take_page(MergedArc page, const KeyFilter& filter) {
           ? std::max(arc.position, arc_range({page.arc, 1, view_->ring().arc_count()}).start)
           : page.keys.back().data_key;
   ArcReport report{page.arc};
+  report.listed_since = std::make_shared<const DotSet>(arc.listed_since);
   for (MergedKey& key : page.keys) {
-    ChangeEvent event = event_of(std::move(key), page.seen);
-    if (event.exists) report.changes.push_back({std::move(event), {}});
+    std::string data_key = key.data_key;
+    KeyChange change = change_of(std::move(key), page.seen);
+    change.data_key = std::move(data_key);
+    if (change.event.exists) report.changes.push_back(std::move(change));
   }
   arc.position = resume_position(page.end, passed, {bucket_, properties().generation, filter});
   if (page.end.empty()) {
-    report.told = arc.told = std::make_shared<const DotSet>(std::move(arc.listed_since));
+    report.told = arc.told = report.listed_since;
+    arc.listed_since = {};
     unlisted_.erase(page.arc);
     due_.insert(page.arc);
   }
@@ -321,11 +326,15 @@ void ChangeReader::note_success(ring::Arc arc) {
   failed_.erase(arc);
 }
 
-ChangeEvent ChangeReader::event_of(MergedKey key, const DotSet& seen) const {
-  ChangeEvent event;
+KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
+  KeyChange change;
+  ChangeEvent& event = change.event;
   if (const Result<DataKey> name = parse_data_key(key.data_key)) event.key = name->key;
   DotSet live;
-  for (const PageValue& value : key.live) live.add(value.dot);
+  for (const PageValue& value : key.live) {
+    live.add(value.dot);
+    change.value_bytes += value.size;
+  }
   DotSet context = seen;
   context.add(key.rest);
   context.add(live);
@@ -333,10 +342,10 @@ ChangeEvent ChangeReader::event_of(MergedKey key, const DotSet& seen) const {
   const WallTime wall = context_.clock().wall();
   const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
   event.exists = item.has_value();
-  if (!item) return event;
+  if (!item) return change;
   event.siblings = item->listed.siblings;
   event.etag = item->listed.newest.etag;
-  return event;
+  return change;
 }
 
 }  // namespace ouro::kv

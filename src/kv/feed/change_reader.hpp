@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -37,15 +38,18 @@ SharedClock united(const SharedClock& one, const SharedClock& other);
 struct KeyChange {
   ChangeEvent event;
   DotSet dots;  ///< The writes that led to the event; empty if a listing found the key.
+  std::uint64_t value_bytes = 0;  ///< The size of the key's values, which are not read.
+  std::string data_key{};         ///< Only if a listing found the key.
 };
 
 /// One step of progress in one arc.
 struct ArcReport {
   ring::Arc arc = 0;
   std::vector<KeyChange> changes{};
-  DotSet lost{};              ///< Writes whose keys the dot logs no longer name.
-  bool closed_boots = false;  ///< ArcNews::ended of any replica.
-  SharedClock told{};         ///< All writes that have been reported; null during a listing.
+  DotSet lost{};               ///< Writes whose keys the dot logs no longer name.
+  bool closed_boots = false;   ///< ArcNews::ended of any replica.
+  SharedClock told{};          ///< All writes that have been reported; null during a listing.
+  SharedClock listed_since{};  ///< For a page of a listing: PartialListing::since.
 };
 
 class ChangeSink {
@@ -139,7 +143,7 @@ class ChangeReader {
   void take_page(MergedArc page, const KeyFilter& filter);
   void note_failure(ring::Arc arc);
   void note_success(ring::Arc arc);
-  ChangeEvent event_of(MergedKey key, const DotSet& seen) const;
+  KeyChange change_of(MergedKey key, const DotSet& seen) const;
 
   FeedContext& context_;
   ChangeSink& sink_;

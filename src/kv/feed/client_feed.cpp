@@ -1,5 +1,6 @@
 #include "kv/feed/client_feed.hpp"
 
+#include "kv/flow/when_all.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "runtime/coroutine.hpp"
@@ -15,6 +16,9 @@ namespace {
 constexpr std::size_t pending_events_max = 1000;  // before the client is given them
 // A watch that waits for its turn to read looks at wake() and at its queue this often.
 constexpr Duration catch_up_wait = std::chrono::seconds(1);
+constexpr std::size_t value_reads_at_once = 32;  // of one watch
+// A batch of values is returned after this time, even if it has room for more.
+constexpr Duration value_batch_time = std::chrono::milliseconds(500);
 
 Failure cannot_follow(std::size_t replicas) {
   Failure failure = quorum_not_met(0, replicas / 2 + 1, false);
@@ -24,12 +28,34 @@ Failure cannot_follow(std::size_t replicas) {
   return failure;
 }
 
+ChangeEvent event_with_values(std::string key, Found found) {
+  ChangeEvent event;
+  event.key = std::move(key);
+  event.exists = !found.values.empty();
+  event.siblings = static_cast<unsigned>(found.values.size());
+  if (event.exists) event.etag = found.values.front().etag;
+  event.context = std::move(found.context);
+  event.values = std::move(found.values);
+  return event;
+}
+
+std::size_t value_bytes_of(const Found& found) {
+  std::size_t bytes = 0;
+  for (const FoundValue& each : found.values)
+    bytes += each.value.size() + each.content_type.size() + each.meta.size();
+  return bytes;
+}
+
+Task<void> store_found(Task<Outcome<Found>> reading, Outcome<Found>& result) {
+  result = co_await std::move(reading);
+}
+
 }  // namespace
 
 ClientFeed::ClientFeed(FeedContext& context, Coordinator& coordinator, const Watch& request,
                        std::uint64_t generation)
     : context_(context),
-      request_{request.bucket, request.prefix, {}, {}, request.brief},
+      request_{request.bucket, request.prefix, {}, {}, request.brief, request.values},
       generation_(generation),
       timer_(context.clock().make_timer()),
       issuer_(context.with, coordinator, request.bucket, request.prefix) {}
@@ -90,6 +116,7 @@ Task<std::optional<Failure>> ClientFeed::begin(std::optional<FeedCursor> from, I
 
 void ClientFeed::subscribe(std::shared_ptr<BucketFollower> follower) {
   own_.reset();
+  backlog_ = ValueBacklog();  // the position that the watch resumes from is before it
   subscription_.emplace(context_, std::move(follower), request_.prefix, *timer_);
 }
 
@@ -127,19 +154,29 @@ ChangeReader& ClientFeed::own_reader() {
 }
 
 Task<bool> ClientFeed::is_too_old(Instant deadline) {
-  while (own_ && own_->has_due() && !pending_.resync &&
-         pending_.events.size() < pending_events_max && context_.now() < deadline)
+  while (own_ && own_->has_due() && !pending_.resync && pending_keys() < pending_events_max &&
+         context_.now() < deadline)
     co_await read_own(false, deadline);
   co_return pending_.resync;
 }
 
 Task<Changes> ClientFeed::next(Instant deadline) {
+  if (backlog_.sealed())
+    check_health();
+  else
+    co_await collect(deadline);
+  if (!backlog_.empty()) co_await deliver_values();
+  stopped_ = false;
+  context_.with.statistics.feed_events.add(pending_.events.size());
+  co_return std::exchange(pending_, Changes());
+}
+
+Task<void> ClientFeed::collect(Instant deadline) {
   // While writes go on, changes are pending at every call. The listing and the arcs that are behind
   // must advance all the same, so the first step is always taken.
   for (bool first = true;; first = false) {
     update();
-    if (!pending_.ended.empty() || pending_.failure || stopped_ || context_.now() >= deadline)
-      break;
+    if (is_interrupted() || context_.now() >= deadline) break;
     const bool retired = !subscription_->follower().refresh();
     const bool reads = own_ && (own_->is_listing() || own_->has_due());
     if (has_pending() && !(first && reads)) break;
@@ -154,14 +191,69 @@ Task<Changes> ClientFeed::next(Instant deadline) {
       co_await timer_->wait_until(until);
     }
   }
-  stopped_ = false;
-  context_.with.statistics.feed_events.add(pending_.events.size());
-  co_return std::exchange(pending_, Changes());
+}
+
+// Moves one batch from the backlog to the events. It does not end at the client's deadline, or a
+// short poll would never make progress.
+Task<void> ClientFeed::deliver_values() {
+  if (!backlog_.sealed()) backlog_.seal(context_.with.loop.random().next());
+  const Instant began = context_.now();
+  std::vector<ChangeEvent>& events = pending_.events;
+  std::size_t room = ValueBacklog::batch_bytes_max;
+  while (!is_interrupted() && !backlog_.empty()) {
+    const bool full = events.size() == ValueBacklog::batch_events_max ||
+                      backlog_.peek(1, 0).front().bytes > room ||
+                      context_.now() - began >= value_batch_time;
+    if (full && !events.empty()) co_return;
+    std::vector<Outcome<Found>> results =
+        co_await read_values(ValueBacklog::batch_events_max - events.size(), room);
+    // If the bucket was dropped meanwhile, the results may be those of its successor.
+    check_health();
+    if (!pending_.ended.empty()) co_return;
+    if (!results.front() && events.empty()) {
+      if (context_.now() - began < feed_silence_max)
+        co_await sleep_until(context_.clock(), context_.now() + feed_retry_pause);
+      else if (results.front().error().code == FailureCode::overloaded)
+        pending_.failure = results.front().error();
+      else
+        pending_.failure = cannot_follow(context_.with.metadata.view()->bucket(request_.bucket).n);
+      continue;
+    }
+    for (Outcome<Found>& found : results) {
+      // A value may have grown since its change was found.
+      if (!found || (!events.empty() && value_bytes_of(*found) > room)) co_return;
+      room -= std::min(room, value_bytes_of(*found));
+      events.push_back(event_with_values(backlog_.peek(1, 0).front().key, *std::move(found)));
+      backlog_.pop();
+    }
+  }
+}
+
+// The states of the backlog's next keys, at least one.
+Task<std::vector<Outcome<Found>>> ClientFeed::read_values(std::size_t count, std::size_t bytes) {
+  const auto entries = backlog_.peek(std::min(count, value_reads_at_once), bytes);
+  std::vector<Outcome<Found>> results(entries.size());
+  std::vector<Task<void>> reads;
+  reads.reserve(entries.size());
+  for (std::size_t i = 0; i < entries.size(); ++i)
+    reads.push_back(store_found(
+        context_.values.read({request_.bucket, entries[i].key}, entries[i].bytes), results[i]));
+  co_await when_all(context_.clock(), std::move(reads));
+  co_return results;
 }
 
 // Everything that needs no waiting.
 void ClientFeed::update() {
-  for (auto& [arc, told] : subscription_->take(pending_)) own_reader().add(arc, std::move(told));
+  Subscription::Taken taken = subscription_->take();
+  for (const std::shared_ptr<const SharedChange>& change : taken.changes) {
+    if (!change->event)
+      pending_.resync = true;
+    else if (request_.values)
+      backlog_.add({change->event->key, change->arc, change->value_bytes, change->dots});
+    else
+      pending_.events.push_back(*change->event);
+  }
+  for (auto& [arc, told] : taken.left) own_reader().add(arc, std::move(told));
   if (own_) {
     own_->hand_over(
         [this](ring::Arc arc, const SharedClock& told) { return subscription_->join(arc, told); });
@@ -172,6 +264,10 @@ void ClientFeed::update() {
       own_->collect();
     }
   }
+  check_health();
+}
+
+void ClientFeed::check_health() {
   const std::shared_ptr<const cluster::View> view = context_.with.metadata.view();
   pending_.ended = end_of_watch(*view);
   if (!pending_.ended.empty())
@@ -179,8 +275,6 @@ void ClientFeed::update() {
   else if (is_cut_off(subscription_->follower()) || (own_ && !own_->failed().empty()))
     pending_.failure = cannot_follow(view->bucket(request_.bucket).n);
 }
-
-bool ClientFeed::has_pending() const { return !pending_.events.empty() || pending_.resync; }
 
 Task<void> ClientFeed::read_own(bool lists, Instant deadline) {
   Turns::Turn turn(context_.catch_ups, 1);
@@ -194,7 +288,13 @@ Task<void> ClientFeed::read_own(bool lists, Instant deadline) {
 }
 
 void ClientFeed::report(ArcReport report) {
-  for (KeyChange& change : report.changes) pending_.events.push_back(std::move(change.event));
+  for (KeyChange& change : report.changes) {
+    if (request_.values)
+      backlog_.add({std::move(change.event.key), report.arc, change.value_bytes,
+                    std::move(change.dots), report.listed_since, std::move(change.data_key)});
+    else
+      pending_.events.push_back(std::move(change.event));
+  }
   // What is left of a closed boot was never written, unless it is so old that its rows are gone.
   if (!report.lost.empty() || (report.closed_boots && late_)) pending_.resync = true;
 }
@@ -220,12 +320,13 @@ FeedCursor ClientFeed::position() const {
   cursor.arc_count = view.ring().arc_count();
   subscription_->describe(cursor);
   if (own_) own_->describe(cursor);
+  backlog_.rewind(cursor);
   return cursor;
 }
 
 Task<Outcome<std::string>> ClientFeed::cursor(Instant deadline) {
   BucketFollower& follower = subscription_->follower();
-  const bool level = !own_ && subscription_->is_level();
+  const bool level = !own_ && backlog_.empty() && subscription_->is_level();
   const std::uint64_t version = follower.version();
   const std::uint64_t made = seconds_now();
   BucketFollower::IssuedCursor& last = follower.issued_cursor();

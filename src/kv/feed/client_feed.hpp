@@ -5,6 +5,7 @@
 #include "kv/feed/cursor_issuer.hpp"
 #include "kv/feed/feed_cursor.hpp"
 #include "kv/feed/subscription.hpp"
+#include "kv/feed/value_backlog.hpp"
 #include "kv/feed/watcher.hpp"
 
 #include <cstdint>
@@ -19,6 +20,9 @@ namespace ouro::kv {
 /// Each arc of the watch is served either by the bucket's follower, through a subscription, or by a
 /// reader of the watch's own. An arc needs that reader while it is listed or is behind the
 /// follower, and joins the follower as soon as it has caught up.
+///
+/// Neither of them reads values. A watch with values learns only the keys from them, and reads the
+/// state of each when the client takes it.
 class ClientFeed final : public Feed, private ChangeSink {
  public:
   /// `generation` is that of the bucket. Borrows `context` and `coordinator`.
@@ -48,8 +52,14 @@ class ClientFeed final : public Feed, private ChangeSink {
   void start_after(const FeedCursor& from);
   void start_at(const ArcClocks& present);
   ChangeReader& own_reader();
+  Task<void> collect(Instant deadline);
   void update();
-  bool has_pending() const;
+  void check_health();
+  std::size_t pending_keys() const { return pending_.events.size() + backlog_.size(); }
+  bool has_pending() const { return pending_keys() > 0 || pending_.resync; }
+  bool is_interrupted() const { return !pending_.ended.empty() || pending_.failure || stopped_; }
+  Task<void> deliver_values();
+  Task<std::vector<Outcome<Found>>> read_values(std::size_t count, std::size_t bytes);
   Task<void> read_own(bool lists, Instant deadline);
   std::string end_of_watch(const cluster::View& view) const;
   FeedCursor position() const;
@@ -63,6 +73,7 @@ class ClientFeed final : public Feed, private ChangeSink {
   std::optional<Subscription> subscription_;  // set by begin()
   std::unique_ptr<ChangeReader> own_;         // null while all arcs are joined
   Changes pending_;                           // the position includes them
+  ValueBacklog backlog_;                      // the position excludes them
   bool late_ = false;                         // the log may have been trimmed since the cursor
   bool stopped_ = false;
 };

@@ -3,6 +3,7 @@
 
 #include "kv/feed/feed_source.hpp"
 #include "kv/feed/pulse.hpp"
+#include "kv/feed/value_reader.hpp"
 #include "kv/flow/turns.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/scan/page_source.hpp"
@@ -24,6 +25,7 @@ struct FeedContext {
   Collaborators with;
   FeedSource& source;  ///< This node's own.
   PageSource& pages;   ///< This node's own.
+  ValueReader values;
   Pulse pulse{with, source};
   /// Requests to the replicas. Far fewer than a peer connection carries, so writes find room.
   Turns reads{clock(), 128, 4096};

@@ -42,25 +42,19 @@ void Subscription::deliver(const std::shared_ptr<const SharedChange>& change) {
     queue_.push_back(change);
 }
 
-std::map<ring::Arc, SharedClock> Subscription::take(Changes& changes) {
-  std::map<ring::Arc, SharedClock> left;
+Subscription::Taken Subscription::take() {
+  Taken taken{std::exchange(queue_, {}), {}};
   if (std::exchange(overflowed_, false)) {
     for (ring::Arc arc = 0; arc < joined_.size(); ++arc)
-      if (joined_[arc]) left[arc] = told(arc);
+      if (joined_[arc]) taken.left[arc] = told(arc);
     joined_.assign(joined_.size(), false);
     ahead_.clear();
-  }
-  for (const std::shared_ptr<const SharedChange>& change : std::exchange(queue_, {})) {
-    if (change->event)
-      changes.events.push_back(*change->event);
-    else
-      changes.resync = true;
   }
   before_queue_.reset();
   std::erase_if(ahead_, [this](const auto& entry) {
     return follower_->told(entry.first)->covers(*entry.second);
   });
-  return left;
+  return taken;
 }
 
 void Subscription::describe(FeedCursor& cursor) const {

@@ -33,9 +33,14 @@ class Subscription final : public FeedSubscriber {
   /// or get an older state of a key after a newer one. The queue must be empty.
   bool join(ring::Arc arc, const SharedClock& told);
 
-  /// Moves the queue to `changes`. If it has overflowed, there are no changes; all arcs are left
-  /// instead, and returned with the clocks from which the watch must read them.
-  std::map<ring::Arc, SharedClock> take(Changes& changes);
+  struct Taken {
+    std::vector<std::shared_ptr<const SharedChange>> changes;
+    /// If the queue has overflowed, there are no changes. All arcs are left instead, and these are
+    /// the clocks from which the watch must read them.
+    std::map<ring::Arc, SharedClock> left;
+  };
+  /// Empties the queue.
+  Taken take();
 
   /// Writes the position of the joined arcs, before the queue, into `cursor`.
   void describe(FeedCursor& cursor) const;

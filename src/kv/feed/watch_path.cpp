@@ -32,6 +32,11 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   if (view->strong(request.bucket) != nullptr) co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   if (!bucket.watch) co_return not_watched(request.bucket);
+  // A client moves between nodes, and those of earlier releases would leave the values out.
+  if (request.values && view->feature_level() < 3)
+    co_return invalid_request(
+        "a watch with values needs feature level 3: once all nodes run this release, raise it "
+        "(ouro cluster feature-level 3)");
 
   auto feed = std::make_unique<ClientFeed>(context_, coordinator_, request, bucket.generation);
   std::optional<FeedCursor> from;

@@ -11,7 +11,7 @@ namespace ouro::kv {
 class WatchPath final : public Watcher {
  public:
   WatchPath(Collaborators with, FeedSource& source, PageSource& pages, Coordinator& coordinator)
-      : context_{with, source, pages}, coordinator_(coordinator) {}
+      : context_{with, source, pages, ValueReader(with, coordinator)}, coordinator_(coordinator) {}
 
   Task<Outcome<std::unique_ptr<Feed>>> watch(Watch request) override;
 

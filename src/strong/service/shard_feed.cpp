@@ -1,11 +1,13 @@
 #include "strong/service/shard_feed.hpp"
 
+#include "base/hash.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/model/cursors.hpp"
 #include "strong/service/feed_fetch.hpp"
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +20,9 @@ constexpr Duration short_poll_max = std::chrono::seconds(1);
 constexpr Duration synchronize_timeout = std::chrono::seconds(2);
 /// How long a new feed gives a silent subscription to notice that the network is back.
 constexpr Duration silence_grace = std::chrono::milliseconds(500);
+/// One call of next() takes no further listed key, and no further shard's events, once its values
+/// have this size.
+constexpr std::size_t change_value_bytes_max = std::size_t{4} << 20;
 
 /// A reader of the loop's subscription. It has at most one fetch running or unread, so a slow
 /// client queues nothing.
@@ -164,9 +169,12 @@ class ShardFeed final : public Feed {
   /// Takes everything that is available without waiting.
   void collect(std::vector<Change>& changes) {
     if (failure_) return;
+    value_bytes_ = 0;
     if (fetch_ && fetch_->done) take_fetched(*std::exchange(fetch_, nullptr), changes);
     if (failure_) return;
-    for (EventFanout::Place& place : reader_.places) {
+    const std::size_t count = reader_.places.size(), first = first_of(count);
+    for (std::size_t step = 0; step < count && !is_full(); ++step) {
+      EventFanout::Place& place = reader_.places[(first + step) % count];
       if (!cursor_.pins.empty() || !place.behind || fanout_.gap(place) > 0) continue;
       Events events = fanout_.read(place, reader_.prefix);
       if (!events.groups.empty()) subscription_->hurry(place.shard);
@@ -176,10 +184,22 @@ class ShardFeed final : public Feed {
     if (!failure_) failure_ = subscription_->check_silence(shards_);
   }
 
+  bool is_full() const { return value_bytes_ >= change_value_bytes_max; }
+
+  /// Which of `count` shards is served first. With values it varies, so that busy shards cannot
+  /// fill every response of a long poll.
+  std::size_t first_of(std::size_t count) const {
+    if (!subscription_->values() || count == 0) return 0;
+    return hash64(std::to_string(clock_.now().time_since_epoch().count())) % count;
+  }
+
+  /// What does not fit is fetched again.
   void take_fetched(FeedFetch& fetch, std::vector<Change>& changes) {
     failure_ = std::move(fetch.failure);
     if (fetch.page) take_page(*fetch.page, changes);
-    for (FeedFetch::Gap& gap : fetch.gaps) {
+    const std::size_t count = fetch.gaps.size(), first = first_of(count);
+    for (std::size_t step = 0; step < count && !is_full(); ++step) {
+      FeedFetch::Gap& gap = fetch.gaps[(first + step) % count];
       EventFanout::Place& place = reader_.places[gap.index];
       // The feed may have read the same events from the buffer meanwhile.
       if (gap.events && !is_before(gap.place.position, fanout_.position(place)))
@@ -189,24 +209,29 @@ class ShardFeed final : public Feed {
 
   /// The next keys of the cut with which since=0 begins.
   void take_page(const Page& page, std::vector<Change>& changes) {
-    for (const Listed& item : page.items) {
+    std::size_t taken = 0;
+    while (taken < page.items.size() && !is_full()) {
+      const Listed& item = page.items[taken++];
+      value_bytes_ += item.value.bytes.size();
       changes.push_back({item.key, true, item.value.etag});
       if (subscription_->values())
         changes.back().value = EventValue{item.value.content_type, item.value.bytes};
     }
-    if (!page.items.empty()) cursor_.next = page.items.back().key + '\0';
-    if (!page.more) {
+    if (taken > 0) cursor_.next = page.items[taken - 1].key + '\0';
+    if (!page.more && taken == page.items.size()) {
       cursor_.pins.clear();
       cursor_.next.clear();
     }
-    if (!page.items.empty()) changes.back().cursor = cursor();
+    if (taken > 0) changes.back().cursor = cursor();
   }
 
   void take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
     for (EventGroup& group : events.groups) {
-      for (KeyEvent& event : group.events)
+      for (KeyEvent& event : group.events) {
+        if (event.value) value_bytes_ += event.value->bytes.size();
         changes.push_back(
             {std::move(event.key), event.etag != 0, event.etag, {}, std::move(event.value)});
+      }
       place.position.count = group.count;
       changes.back().cursor = cursor();
     }
@@ -222,6 +247,7 @@ class ShardFeed final : public Feed {
   EventFanout::Reader reader_;
   std::shared_ptr<FeedFetch> fetch_;
   Instant synchronize_until_ = Instant::min();
+  std::size_t value_bytes_ = 0;  // taken by the current collect()
   bool woken_ = false;
   std::optional<Failure> failure_;
 };

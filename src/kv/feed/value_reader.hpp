@@ -1,0 +1,43 @@
+// Reads the values of changed keys, for all watches of one event loop.
+#pragma once
+
+#include "kv/coordinator.hpp"
+#include "kv/flow/turns.hpp"
+#include "kv/replica/part.hpp"
+#include "runtime/inbox.hpp"
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+
+/// One read of a key runs at a time, and all watches that ask meanwhile share the next, so the cost
+/// of a change does not grow with their number. For use on one loop; borrows what it is given.
+class ValueReader {
+ public:
+  ValueReader(Collaborators with, Coordinator& coordinator);
+
+  /// The result of a strict read that began after this call. It therefore shows every change that
+  /// a majority had by then, and no older state than an earlier result. `bytes` is the expected
+  /// size of the values. Failures: those of a get, and overloaded.
+  Task<Outcome<Found>> read(KeyName name, std::size_t bytes);
+
+ private:
+  using Waiter = std::shared_ptr<Inbox<Outcome<Found>>>;
+  /// By bucket and key. An entry exists while serve() runs for it.
+  using Waiters = std::map<std::pair<std::string, std::string>, std::vector<Waiter>>;
+
+  Task<void> serve(Waiters::iterator key, std::size_t bytes);
+  Get strict_get(const Waiters::key_type& key, Instant deadline) const;
+
+  Collaborators with_;
+  Coordinator& coordinator_;
+  Turns bytes_in_flight_;
+  Waiters waiters_;
+};
+
+}  // namespace ouro::kv

@@ -2,6 +2,7 @@
 """Watch events with values, and Ouro-TTL: keep, through the REST API."""
 import base64
 import concurrent.futures
+from datetime import datetime
 from email.utils import parsedate_to_datetime
 
 import cluster
@@ -47,8 +48,8 @@ class Values(BucketTest):
 
     def lifetime(self, answer):
         self.assertEqual(answer.body, b"2")
-        expires, modified = (parsedate_to_datetime(answer.headers[name]) for name in ("ouro-expires", "last-modified"))
-        return (expires - modified).total_seconds()
+        expires = datetime.fromisoformat(answer.headers["ouro-expires"].replace("Z", "+00:00"))
+        return (expires - parsedate_to_datetime(answer.headers["last-modified"])).total_seconds()
 
     def test_a_stream_has_the_values_and_siblings_of_existing_and_changed_keys(self):
         self.create("stream")

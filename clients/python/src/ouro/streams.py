@@ -83,7 +83,7 @@ class Watch(Iterator[Event]):
     iterating again resumes.
     """
 
-    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool) -> None:
+    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool = False) -> None:
         self._transport, self._path, self._prefix, self._values = transport, path, prefix, values
         self._events: deque[Event] = deque()
         self._before_events = self._after_events = since

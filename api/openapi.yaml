@@ -513,13 +513,15 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [cluster, founding, time_us, era, nodes, feature_level, unreachable]
+                required: [cluster, founding, time_us, time_state, era, nodes, nodes_down, feature_level, unreachable]
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
                   founding: { type: string, description: "Its founding id in hexadecimal, which differs after the cluster is rebuilt. All zeros if it has none yet." }
                   time_us: { type: integer, description: Microseconds since 1970. }
+                  time_state: { enum: [steady, unconfirmed, stepped], description: "unconfirmed: not yet observed for two minutes. stepped: it has jumped, and records can be neither read nor restored." }
                   era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: The number of nodes that own data. }
+                  nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
                   last_backup:
@@ -672,6 +674,7 @@ paths:
         - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+        - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
       responses:
         "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
         4XX: { $ref: "#/components/responses/Problem" }

@@ -87,7 +87,7 @@ constexpr std::array table{
     Route{put, "/v1/backup/buckets/{bucket}", backup_users, put_bucket, "", operator_body_max},
     Route{del, "/v1/backup/buckets/{bucket}", backup_users, delete_bucket, "keep"},
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
-          "generation first last limit cursor"},
+          "generation first last limit cursor leased"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove", restore_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},

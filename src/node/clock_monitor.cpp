@@ -78,6 +78,15 @@ ClockMonitor::~ClockMonitor() = default;
 Loop& ClockMonitor::loop(std::size_t index) { return *loops_.at(index); }
 kv::ClusterClock& ClockMonitor::clock(std::size_t index) { return loops_.at(index)->clock(); }
 
+TimeState ClockMonitor::state(std::size_t index) {
+  const kv::TimeSpan time = clock(index).span();
+  const kv::ClockOffset settled = settled_;
+  if (settled != kv::ClockOffset::min() &&
+      kv::StepDetector::is_step(settled, kv::clock_offset(time.earliest, time.at)))
+    return TimeState::stepped;
+  return time.steady != 0 ? TimeState::steady : TimeState::unconfirmed;
+}
+
 void ClockMonitor::start() { nursery_.spawn(run()); }
 
 Task<void> ClockMonitor::close() {
@@ -173,6 +182,9 @@ void ClockMonitor::publish() {
   }
   const auto [wall, instant] = read_both_clocks(loop_.clock());
   horizon_.advance(estimate.span(wall, instant).steady);
+  const WallTime time = estimate.span(wall, instant).earliest;
+  if (agreed_ || settled_.load() != kv::ClockOffset::min())
+    settled_ = steps_.observe(kv::clock_offset(time, instant), instant);
   estimates_.publish(std::make_shared<const kv::TimeEstimate>(std::move(estimate)));
   publish_due_ = now + publish_interval;
   log_.compared(comparison, now);

@@ -6,11 +6,14 @@
 #include "cluster/view.hpp"
 #include "kv/model/clock_survey.hpp"
 #include "kv/model/cluster_clock.hpp"
+#include "kv/model/step_detector.hpp"
 #include "kv/storage/expiry.hpp"
 #include "node/clock_log.hpp"
 #include "runtime/nursery.hpp"
+#include "runtime/time_state.hpp"
 #include "runtime/world.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -34,6 +37,8 @@ class ClockMonitor {
   /// majority's time.
   Loop& loop(std::size_t index);
   kv::ClusterClock& clock(std::size_t index);
+  /// Of clock(index), on that loop.
+  TimeState state(std::size_t index);
   /// The same loop with the machine's own clock.
   Loop& local_loop(std::size_t index) { return world_.loop(index); }
 
@@ -62,6 +67,9 @@ class ClockMonitor {
   NodeId self_;
   kv::ExpiryHorizon& horizon_;
   kv::ClockSurvey survey_;
+  kv::StepDetector steps_;
+  std::atomic<kv::ClockOffset> settled_ =
+      kv::ClockOffset::min();  // min: no majority has agreed yet
   ClockLog log_;
   Published<kv::TimeEstimate> estimates_;
   std::vector<std::unique_ptr<ClusterLoop>> loops_;

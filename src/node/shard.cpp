@@ -172,6 +172,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   const auto trouble = [this](const api::Trouble& what) {
     request_log.note(what, loop.clock().now());
   };
+  const auto time_state = [this] { return parts_.time.state(index); };
   http = std::make_unique<api::Handler>(api::Services{*store,
                                                       many->batcher(),
                                                       many->lister(),
@@ -198,7 +199,8 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       shutdown_.get_token(),
                                                       &many->backup_source(),
                                                       &parts_.strong->service(index),
-                                                      &parts_.strong->admin(index)},
+                                                      &parts_.strong->admin(index),
+                                                      time_state},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(*parts_.access, loop.clock());
   http->set_gate(gate.get());

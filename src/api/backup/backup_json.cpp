@@ -7,17 +7,22 @@
 #include "api/monitoring/overview/last_backup_json.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace ouro::api {
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
-                             const std::vector<std::string>& unreachable) {
+                             TimeState time_state, const std::vector<std::string>& unreachable,
+                             unsigned nodes_down) {
+  constexpr std::array time_states{"steady", "unconfirmed", "stepped"};
   Json document{{"cluster", hex16(view.cluster())},
                 {"founding", hex16(state.founding_id)},
                 {"time_us", now},
+                {"time_state", time_states.at(static_cast<std::size_t>(time_state))},
                 {"era", state.era},
                 {"nodes", state.table.seats.size()},
+                {"nodes_down", nodes_down},
                 {"feature_level", view.feature_level()},
                 {"unreachable", unreachable}};
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);

@@ -4,6 +4,7 @@
 #include "api/http/problem.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/backup/backup_source.hpp"
+#include "runtime/time_state.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -14,7 +15,8 @@
 namespace ouro::api {
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
-                             const std::vector<std::string>& unreachable);
+                             TimeState time_state, const std::vector<std::string>& unreachable,
+                             unsigned nodes_down);
 
 std::string bucket_names_json(const kv::BucketNames& page);
 

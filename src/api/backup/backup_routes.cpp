@@ -30,6 +30,7 @@ struct BackupQuery {
   bool append = false;
   bool remove = false;
   bool empty = false;
+  bool leased = false;
 };
 
 /// The router has rejected the parameters that a route does not take.
@@ -45,8 +46,8 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       continue;
     }
     const bool is_token = name == "first" || name == "last";
-    const bool is_flag =
-        name == "repeated" || name == "append" || name == "remove" || name == "empty";
+    const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
+                         name == "empty" || name == "leased";
     std::uint64_t number = 0;
     const char* const end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number, is_token ? 16 : 10);
@@ -59,6 +60,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "append") query.append = number == 1;
     if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
+    if (name == "leased") query.leased = number == 1;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
   }
@@ -75,6 +77,16 @@ std::optional<Problem> problem_with_generation(const Services& with, const kv::R
                   behind ? "this node does not know that generation of the bucket yet"
                          : "the bucket was dropped or truncated meanwhile",
                   behind});
+}
+
+/// Records hold absolute expiry times, so a wrong time would drop or misdate keys for good.
+std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
+  if (with.time_state() != TimeState::stepped) return problem_with_generation(with, range);
+  Problem problem(503, "clock_unsteady",
+                  "the cluster's time has jumped; correct the clocks, or wait two minutes if the "
+                  "new time is right");
+  problem.retryable = true;
+  return problem;
 }
 
 bool is_storable(const RecordValue& value) {
@@ -141,8 +153,11 @@ HttpResponse get_backup_info(const Call& call) {
   std::vector<std::string> unreachable;
   for (const auto& [id, member] : state->members)
     if (!member.lost && !with.reachable(id)) unreachable.push_back(member.name);
-  return json_response(
-      call.asked, backup_info_json(*state, *with.metadata.view(), with.clock.wall(), unreachable));
+  unsigned nodes_down = 0;
+  for (const auto& [id, seat] : state->table.seats) nodes_down += with.reachable(id) ? 0 : 1;
+  return json_response(call.asked,
+                       backup_info_json(*state, *with.metadata.view(), with.clock.wall(),
+                                        with.time_state(), unreachable, nodes_down));
 }
 
 Task<HttpResponse> get_backup_buckets(Call call) {
@@ -189,11 +204,13 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (with.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  std::optional<Problem> outdated = problem_with_generation(with, query->range);
+  std::optional<Problem> outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
-  const auto read = is_strong_bucket(with, call.name.bucket) ? read_strong : read_ordinary;
-  const Checked<RecordPage> page = co_await read(with, query->range);
-  outdated = problem_with_generation(with, query->range);
+  Task<Checked<RecordPage>> reading = is_strong_bucket(with, call.name.bucket)
+                                          ? read_strong(with, query->range, query->leased)
+                                          : read_ordinary(with, query->range);
+  const Checked<RecordPage> page = co_await std::move(reading);
+  outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
   HttpResponse response = new_response(200, call.asked);
@@ -214,11 +231,11 @@ Task<HttpResponse> post_backup_records(Call call) {
       with.clock.wall(), query->range.deadline,        query->remove};
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
-  std::optional<Problem> problem = problem_with_generation(with, query->range);
+  std::optional<Problem> problem = problem_with_transfer(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
   const auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
   problem = co_await restore(call, batch);
-  if (auto changed = problem_with_generation(with, query->range)) problem = std::move(changed);
+  if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);
   if (!problem)
     co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +
                                             ",\"expired\":" + std::to_string(*expired) + "}\n");

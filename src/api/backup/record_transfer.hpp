@@ -39,8 +39,9 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
 Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch);
 
 Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request);
-/// A page of one cut of a strong bucket, without the keys that belong to leases.
-Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request);
+/// A page of one cut of a strong bucket. Keys that are attached to leases are left out unless
+/// `leased`, and then have no expiry time.
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased);
 
 /// Whether the bucket has no keys, counting hints, and no held locks.
 Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline);

@@ -75,7 +75,7 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   co_return problem;
 }
 
-Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request) {
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased) {
   if (request.first != 0 || request.last != kv::RangeRead().last)
     co_return bad_parameter("a strong bucket is read as one cut, without first and last");
   strong::List list;
@@ -89,7 +89,8 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   RecordPage page;
   if (listing->more) page.cursor = std::move(listing->cursor);
   for (strong::Listed& item : listing->items) {
-    if (item.value.lease != 0) continue;
+    if (item.value.lease != 0 && !leased) continue;
+    if (item.value.lease != 0) item.value.ttl_ms = 0;
     const kv::FoundValue value = found_value(std::move(item.value), with.clock.wall());
     append_record(page.records,
                   {item.key, {{value.content_type, value.meta, value.expires, value.value}}});

@@ -16,6 +16,7 @@
 #include "kv/scan/lister.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/peers.hpp"
+#include "runtime/time_state.hpp"
 #include "runtime/tracer.hpp"
 #include "runtime/world.hpp"
 
@@ -73,6 +74,7 @@ struct Services {
   kv::BackupSource* backup = nullptr;
   strong::Service* strong = nullptr;
   strong::Admin* strong_admin = nullptr;
+  std::function<TimeState()> time_state = [] { return TimeState::steady; };  ///< Of `clock`.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

@@ -3,6 +3,7 @@
 
 #include "backup/format/manifest.hpp"
 #include "runtime/backup_records.hpp"
+#include "runtime/time_state.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -18,8 +19,10 @@ struct ClusterInfo {
   std::uint64_t era = 0;  ///< The highest issued to a strong bucket.
   unsigned nodes = 1;     ///< That own data.
   unsigned feature_level = 2;
-  std::vector<std::string> unreachable{};  ///< Members that are not declared lost.
-  std::uint64_t founding = 0;              ///< 0: the node does not report it.
+  std::vector<std::string> unreachable{};    ///< Members that are not declared lost.
+  std::uint64_t founding = 0;                ///< 0: the node does not report it.
+  TimeState time_state = TimeState::steady;  ///< Also if the node does not report it.
+  unsigned nodes_down = 0;                   ///< Of `nodes`.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -52,6 +55,7 @@ struct PageRequest {
   TokenRange range{};  ///< The whole ring for a strong bucket.
   std::size_t limit = 10'000;
   std::string cursor{};
+  bool leased = false;  ///< Include the keys that are attached to leases. Needs feature level 3.
 };
 
 struct RecordBatch {

@@ -89,6 +89,7 @@ Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
     if (own == locks->end()) {
       locks = Error{ErrorCode::io, "the destination does not list an object that was just written"};
     } else {
+      acquired_at_ = own->modified;
       LockRivals rivals = find_rivals(*locks, *own);
       // If this fails, the next run tries again.
       for (const StoredObject& lock : rivals.expired)

@@ -45,6 +45,9 @@ class DestinationLock {
   /// The same, and checks that no other run has removed the lock as expired.
   Status confirm();
 
+  /// The destination's time when the lock was last acquired; 0 if it never was.
+  WallTime acquired_at() const { return acquired_at_; }
+
  private:
   /// Returns the live rivals, and holds the lock if there are none.
   Result<std::vector<StoredObject>> try_acquire(LockMode mode);
@@ -58,6 +61,7 @@ class DestinationLock {
   std::mutex writing_;  // of the lock's object; also guards the next two
   std::string name_;
   Duration retry_at_{};  // after a failed renewal
+  std::atomic<WallTime> acquired_at_ = 0;
   std::atomic<bool> held_ = false;
   std::atomic<bool> lapsed_ = false;
   std::atomic<Duration> renewed_{};  // when the last successful write began

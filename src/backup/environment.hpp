@@ -16,6 +16,8 @@ class Environment : public Random {
  public:
   /// Time since some fixed moment. It never goes back, and it counts time in suspension.
   virtual Duration elapsed() = 0;
+  /// This machine's clock, which may be wrong.
+  virtual WallTime wall() const = 0;
   virtual void wait(Duration time) = 0;
   /// Whether the user has asked the operation to stop.
   virtual bool interrupted() = 0;

@@ -56,13 +56,18 @@ class HttpCluster final : public Cluster {
 
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
-      return ClusterInfo{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
-                         json.at("time_us"),
-                         json.at("era"),
-                         json.at("nodes"),
-                         json.at("feature_level"),
-                         json.at("unreachable").get<std::vector<std::string>>(),
-                         std::stoull(json.value("founding", "0"), nullptr, 16)};
+      ClusterInfo info{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
+                       json.at("time_us"),
+                       json.at("era"),
+                       json.at("nodes"),
+                       json.at("feature_level"),
+                       json.at("unreachable").get<std::vector<std::string>>(),
+                       std::stoull(json.value("founding", "0"), nullptr, 16)};
+      const std::string time_state = json.value("time_state", "");
+      if (time_state == "unconfirmed") info.time_state = TimeState::unconfirmed;
+      if (time_state == "stepped") info.time_state = TimeState::stepped;
+      info.nodes_down = json.value("nodes_down", static_cast<unsigned>(info.unreachable.size()));
+      return info;
     });
   }
 
@@ -106,6 +111,7 @@ class HttpCluster final : public Cluster {
                                      bucket_path("records", request.bucket), request.generation,
                                      request.range.first, request.range.last, request.limit);
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
+    if (request.leased) target += "&leased=1";
     Result<std::string> response = send("GET", target);
     if (!response) return response.error();
     return decode_record_page(*std::move(response));

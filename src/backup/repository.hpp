@@ -4,6 +4,7 @@
 #include "backup/destination_lock.hpp"
 #include "backup/format/manifest.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <optional>
@@ -43,6 +44,8 @@ class Repository {
 
   Environment& environment() { return environment_; }
   DestinationLock& lock() { return lock_; }
+  /// The later of this machine's time and the destination's, so that one slow clock has no effect.
+  WallTime now() const { return std::max(environment_.wall(), lock_.acquired_at()); }
   /// Takes a shared lock, or goes on without one if the destination is read-only. True if locked.
   Result<bool> lock_for_reading();
 

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -28,7 +29,8 @@ struct FakeEnvironment final : Environment {
   void notify(const std::string& message) override { notices += message + "\n"; }
   void progress(const char*, std::uint64_t, std::uint64_t) override {}
 
-  WallTime wall() const {
+  WallTime wall() const override { return true_time() - clock_behind; }
+  WallTime true_time() const {
     return 1'800'000'000'000'000 + static_cast<WallTime>(now.count() / 1000);
   }
   /// An error before a step keeps it from happening, and one after it hides that it happened.
@@ -42,6 +44,7 @@ struct FakeEnvironment final : Environment {
 
   SeededRandom random{1};
   Duration now{};
+  WallTime clock_behind = 0;
   std::string notices;
   std::function<void()> on_wait;
   std::function<Status(const std::string&)> fault = [](const std::string&) { return Status(); };
@@ -63,7 +66,7 @@ struct MemoryStore final : ObjectStore {
   }
   Status put(const std::string& name, const std::string& bytes) override {
     return environment.step("put " + name, [&] {
-      objects[name] = {bytes, environment.wall()};
+      objects[name] = {bytes, environment.true_time()};
       return Status();
     });
   }
@@ -101,7 +104,8 @@ struct MemoryCluster final : Cluster {
     std::map<std::uint64_t, std::string> records{};  ///< By token.
     std::string properties{};                        ///< Empty: not configured.
     std::uint64_t generation = 1;
-    std::uint64_t era = 0;  ///< Not 0: it is strong.
+    std::uint64_t era = 0;             ///< Not 0: it is strong.
+    std::set<std::uint64_t> leased{};  ///< Tokens.
   };
 
   MemoryCluster(FakeEnvironment& its, std::uint64_t its_id) : environment(its), id(its_id) {}
@@ -133,8 +137,9 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
-      return Result<ClusterInfo>(ClusterInfo{id, environment.wall(), era, 3, level, down,
-                                             reports_founding ? founding : 0});
+      return Result<ClusterInfo>(ClusterInfo{id, environment.true_time() + clock_ahead, era, 3,
+                                             level, down, reports_founding ? founding : 0,
+                                             time_state, static_cast<unsigned>(down.size())});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
@@ -167,8 +172,8 @@ struct MemoryCluster final : Cluster {
                                                                 : std::stoull(request.cursor));
       const auto end = from.records.upper_bound(request.range.last);
       for (std::size_t left = std::min(request.limit, page_keys); at != end && left > 0;
-           --left, ++keys_read)
-        page.records += at++->second;
+           --left, ++keys_read, ++at)
+        if (request.leased || !from.leased.contains(at->first)) page.records += at->second;
       if (at != end) page.cursor = std::to_string(page.token = at->first);
       return page;
     });
@@ -204,9 +209,12 @@ struct MemoryCluster final : Cluster {
     return environment.step("write " + batch.bucket, [&]() -> Result<std::uint64_t> {
       Bucket& to = buckets[batch.bucket];
       if (to.generation != batch.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      if (!down.empty() && to.properties.find(R"("w":3)") != std::string::npos)
+        return Error{ErrorCode::busy, "quorum not met: nothing was done; try again"};
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
         return Error{ErrorCode::io, "value_too_large"};
       for (RecordIterator each(batch.records); each.next(); ++keys_written) {
+        to.leased.erase(hash64(each.record().key));
         if (batch.remove) {
           to.records.erase(hash64(each.record().key));
           continue;
@@ -230,6 +238,8 @@ struct MemoryCluster final : Cluster {
   std::uint64_t founding = 1000 * id;
   bool reports_founding = true;  ///< Release 0.2.0 does not.
   unsigned level = 3;
+  TimeState time_state = TimeState::steady;
+  WallTime clock_ahead = 0;
   std::size_t page_keys = 5;
   Caller user{"", true};
   std::map<std::string, Bucket> buckets;

@@ -1,8 +1,10 @@
-// Random histories of writes, backups, interruptions, rebuilds, restores and prunes. A restore that
-// succeeds leaves every selected key of its backup in the cluster, and no command destroys newer
-// data or the last backup of a cluster's history without permission.
+// Random histories of writes, backups, interruptions, rebuilds, restores and prunes, with clock
+// steps, stopped nodes and overlapping restores. A restore that succeeds leaves every selected key
+// of its backup in the cluster, and no command destroys newer data or the last backup of a
+// cluster's history without permission.
 //
 // OURO_BACKUP_SEED=N plays that seed alone; OURO_BACKUP_COUNT=M plays M seeds from there.
+#include "backup/operations/restore_plan.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
 
@@ -16,6 +18,7 @@ using Keys = std::map<std::pair<std::string, std::string>, std::string>;
 
 struct Totals {
   std::uint64_t restored = 0, resumed = 0, rejected = 0, pruned = 0, patched = 0;
+  std::uint64_t warned = 0, overlapped = 0;
 };
 
 class History {
@@ -24,10 +27,16 @@ class History {
     world_.sizes = {200, 200, 800, 0, 3};
     cluster_.page_keys = 20;
     cluster_.level = random_.one_in(4) ? 2 : 3;
+    cluster_.buckets["large"].properties = R"({"w":3})";
     for (int i = 0; i < 100; ++i) write();
   }
 
   void step() {
+    const bool stepped = random_.one_in(12);
+    cluster_.time_state = stepped ? TimeState::stepped : TimeState::steady;
+    cluster_.clock_ahead = stepped ? WallTime{400} * 86'400'000'000 : 0;
+    cluster_.down.assign(random_.one_in(12) ? 1 : 0, "n3");
+    world_.environment.notices.clear();
     const std::uint64_t choice = random_.below(20);
     if (choice < 4) return write_some();
     if (choice < 9) return create();
@@ -63,6 +72,7 @@ class History {
   void wipe() {
     cluster_.wipe();
     cluster_.level = 3;
+    unfinished_.clear();
   }
 
   /// In one of three runs the command is killed at some step.
@@ -89,6 +99,11 @@ class History {
     if (bytes_of_checkpoint() != before) checkpointed_ = now;
     const std::vector<std::string> names = world_.store.names("manifests/");
     if (created) REQUIRE(names.back() == manifest_name(created->summary.id));
+    if (created) REQUIRE(cluster_.clock_ahead == 0);
+    if (created && !unfinished_.empty()) {
+      REQUIRE(world_.environment.notices.find(unfinished_) != std::string::npos);
+      ++totals_.warned;
+    }
     if (names.empty() || !saved_.try_emplace(names.back(), now).second) return;
     last_[cluster_.founding] = names.back();
     const Manifest manifest = *world_.repository().read_manifest(names.back());
@@ -99,6 +114,7 @@ class History {
 
   void choose_restore(const std::vector<std::string>& names) {
     options_ = {};
+    unfinished_.clear();
     options_.workers = 1;
     const std::string& name = names[random_.below(names.size())];
     if (random_.one_in(2)) options_.backup = name.substr(name.find('/') + 1);
@@ -110,10 +126,14 @@ class History {
     const std::vector<std::string> names = world_.store.names("manifests/");
     if (names.empty()) return;
     if (!std::exchange(interrupted_, false)) choose_restore(names);
+    bool overlapped = false;
     const bool permitted = random_.one_in(2);
     options_.may_replace = permitted ? replacing().may_replace : nullptr;
     const Keys before = keys();
-    maybe_interrupt(150);
+    if (permitted && !options_.prefix.empty() && random_.one_in(2))
+      overlap(names[random_.below(names.size())], overlapped);
+    else
+      maybe_interrupt(150);
     Repository repository = world_.repository();
     const auto report = restore_backup(cluster_, repository, options_);
     world_.heal();
@@ -124,9 +144,16 @@ class History {
     if (!report) {
       interrupted_ = report.error().code == ErrorCode::closed;
       totals_.rejected += report.error().code == ErrorCode::exists ? 1 : 0;
-      if (!interrupted_) REQUIRE(after == before);
+      totals_.overlapped += overlapped ? 1 : 0;
+      // A run that fails on the way must say so; one that replaces keys must not begin.
+      const bool incomplete = report.error().code == ErrorCode::io && !cluster_.down.empty();
+      if (!interrupted_ && !overlapped && !incomplete) REQUIRE(after == before);
+      if (incomplete && !overlapped) REQUIRE(std::ranges::includes(after, before));
+      if (interrupted_ && !overlapped && after != before) note_unfinished();
       return;
     }
+    REQUIRE(cluster_.clock_ahead == 0);
+    if (!unfinished_.empty()) REQUIRE(report->backup.id == std::exchange(unfinished_, {}));
     REQUIRE(report->problems.empty());
     const Keys& saved = saved_.at(manifest_name(report->backup.id));
     for (const auto& [key, record] : saved)
@@ -135,6 +162,27 @@ class History {
       if (is_selected(key) && std::ranges::count(report->buckets, key.first) > 0)
         REQUIRE(saved.contains(key));
     ++(report->resumed ? totals_.resumed : totals_.restored);
+  }
+
+  /// Another restore of the same keys runs after the first write of the next one.
+  void overlap(const std::string& manifest, bool& overlapped) {
+    unfinished_.clear();
+    RestoreOptions other = options_;
+    other.backup = manifest.substr(manifest.find('/') + 1);
+    world_.environment.fault = [this, other, &overlapped](const std::string& step) {
+      if (!step.starts_with("after write") || std::exchange(overlapped, true)) return Status();
+      Repository repository = world_.repository();
+      static_cast<void>(restore_backup(cluster_, repository, other));
+      return Status();
+    };
+  }
+
+  /// A restore that has changed keys has a journal, unless it was interrupted while deleting that.
+  void note_unfinished() {
+    const auto journal = world_.store.objects.find(
+        journal_name(cluster_.founding, options_.buckets, "", options_.prefix));
+    const bool found = journal != world_.store.objects.end();
+    unfinished_ = found ? open_journal(journal->second.bytes)->backup : "";
   }
 
   bool is_selected(const Keys::key_type& key) const {
@@ -149,6 +197,7 @@ class History {
     world_.heal();
     if (report) totals_.pruned += report->deleted.size();
     for (const auto& [founding, name] : last_) REQUIRE(world_.store.objects.contains(name));
+    if (!unfinished_.empty()) REQUIRE(world_.store.objects.contains(manifest_name(unfinished_)));
     REQUIRE(world_.problems().empty());
   }
 
@@ -161,6 +210,7 @@ class History {
   Keys checkpointed_;
   RestoreOptions options_;  // of the latest restore, which is repeated if it was interrupted
   bool interrupted_ = false;
+  std::string unfinished_;  // the backup of that restore, if it has changed keys
 };
 
 std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
@@ -182,9 +232,10 @@ TEST_CASE("no history of backups, rebuilds, restores and prunes loses data quiet
     }
   }
   if (count < default_count) return;
-  CAPTURE(totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched);
-  CHECK(std::min(
-            {totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched}) > 0);
+  CAPTURE(totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched,
+          totals.warned, totals.overlapped);
+  CHECK(std::min({totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched,
+                  totals.warned, totals.overlapped}) > 0);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@ suites += {'backup': [
     'format_test.cpp',
     'history_test.cpp',
     'lock_test.cpp',
+    'mishap_test.cpp',
     'operations_test.cpp',
     'retention_test.cpp',
     's3_test.cpp',

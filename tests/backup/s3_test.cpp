@@ -104,6 +104,13 @@ S3Failure failure_for(const char* method, unsigned status, const std::string& co
                              {status, {}, "<Error><Code>" + code + "</Code>" + rest + "</Error>"});
 }
 
+TEST_CASE("a full quota is a lack of space, whatever its status") {
+  CHECK(failure_for("PUT", 403, "QuotaExceeded").error.code == ErrorCode::no_space);
+  CHECK(failure_for("PUT", 400, "XMinioAdminBucketQuotaExceeded").error.code ==
+        ErrorCode::no_space);
+  CHECK(failure_for("PUT", 507, "XMinioStorageFull").error.code == ErrorCode::no_space);
+}
+
 TEST_CASE("an archived or retained object fails for good, and the message says why") {
   const auto is_denied = [](const S3Failure& failure, const char* word) {
     return failure.error.code == ErrorCode::denied && !failure.stale_credentials &&

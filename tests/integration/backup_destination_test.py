@@ -1,6 +1,7 @@
 """Directories as destinations of `ouro backup`: mistyped names, and shares that lack system calls."""
 import os
 import subprocess
+import unittest
 
 import cluster
 from backup_fixture import BackupTest, fill
@@ -45,6 +46,20 @@ class DestinationTest(BackupTest):
         self.assertEqual([each["ok"] for each in self.backup("verify", destination)["backups"]], [True])
         self.assertEqual({path.stat().st_mode & 0o077 for path in destination.rglob("*")}, {0})
         self.assertIn("Input/output error", self.failure(1, "create", destination, *self.flags, **self.share("EIO")))
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_writes_as_the_owner_of_the_destination(self):
+        destination, private, owner = self.root / "backups", self.root / "private", 65534
+        self.root.chmod(0o755)
+        destination.mkdir()
+        private.mkdir(0o700)
+        os.chown(destination, owner, owner)
+        self.backup("create", destination, *self.flags)
+        self.assertEqual({path.stat().st_uid for path in destination.rglob("*")}, {owner})
+        (destination / "locks").rmdir()
+        (destination / "locks").symlink_to(private)
+        os.lchown(destination / "locks", owner, owner)
+        self.assertIn("Permission denied", self.failure(7, "create", destination, *self.flags))
 
     def test_a_mistyped_s3_destination_creates_no_directory(self):
         current = self.root / "current"

@@ -101,6 +101,17 @@ class StrongBackupTest(BackupTest):
             self.assertGreater(take_lock(node, "s")[1], later_token)
             self.assertEqual(node.put("k", "v", bucket="s", If_Fence=f"lock=job;token={token}").status, 412)
 
+    def test_a_restore_by_prefix_replaces_a_leased_key_only_on_request(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        self.create(node, "s")
+        node.put("key", "old", bucket="s", Ouro_TTL="600")
+        self.backup("create", destination, *flags)
+        node.put("key", "newer", bucket="s", Ouro_Lease=take_lock(node, "s")[0])
+        self.assertIn("--yes", self.failure(4, "restore", destination, *flags, "--prefix", "k"))
+        self.assertEqual(node.get("key", "s").body, b"newer")
+        self.backup("restore", destination, *flags, "--prefix", "k", "--yes")
+        self.assertEqual(node.get("key", "s").body, b"old")
+
     def test_a_restore_replaces_a_bucket_of_the_other_type(self):
         (node, flags), destination = self.single_node("n1"), self.root / "backups"
         self.create(node, "strong")

@@ -126,10 +126,9 @@ Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, st
                                chosen.id, other->summary.id, other->summary.keys)};
   const Summary* const before = predecessor_of(catalog, chosen);
   if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
-  return DefaultBackup{
-      chosen.id, fmt::format("warning: backup {} has {} keys, but {} of an earlier cluster has {}; "
-                             "to restore that one, pass --backup",
-                             chosen.id, chosen.keys, before->id, before->keys)};
+  return DefaultBackup{chosen.id,
+                       fmt::format("backup {} has {} keys, but {} of an earlier cluster has {}",
+                                   chosen.id, chosen.keys, before->id, before->keys)};
 }
 
 std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
@@ -158,7 +157,9 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
     if (!entry->complete()) continue;
     for (const std::uint64_t founding : std::set<std::uint64_t>{0, backup.founding}) {
       Newer& counted = histories[{backup.cluster, founding}];
-      if (counted.count++ == 0) counted.newest = backup.started;
+      ++counted.count;
+      if (counted.newest == 0 && backup.started <= retention.latest_date)
+        counted.newest = backup.started;
     }
   }
   std::ranges::reverse(expired);

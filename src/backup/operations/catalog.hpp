@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -47,7 +48,7 @@ inline bool same_history(const Summary& a, const Summary& b) {
 
 struct DefaultBackup {
   std::string id{};
-  std::string warning{};  ///< Names another backup that the user may have meant; or empty.
+  std::string doubt{};  ///< Names another backup that the user may have meant; or empty.
 };
 
 /// The backup to restore by default: the newest of the cluster with these ids, or else of the only
@@ -62,6 +63,8 @@ struct Retention {
   std::size_t count = 1;  ///< The newest complete ones. 0 counts as 1.
   /// Those that began at most this many microseconds before the newest complete one. 0: none.
   WallTime within = 0;
+  /// The period is not counted back from a backup that is dated later than this.
+  WallTime latest_date = std::numeric_limits<WallTime>::max();
 };
 
 /// The ids to delete, oldest first. Backups without a founding id are superseded by all later ones

@@ -1,6 +1,8 @@
 #include "backup/operations/create.hpp"
 
 #include "backup/operations/catalog.hpp"
+#include "backup/operations/cluster_time.hpp"
+#include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/segment_writer.hpp"
 
@@ -111,8 +113,10 @@ class BackupRun {
   }
 
   Status begin() {
-    const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
+    const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
+    if (is_suspiciously_ahead(*info, repository_.now()))
+      return time_is_ahead(*info, repository_.now());
     began_ = saved_ = environment_.elapsed();
     info_ = *info;
     summary_.started = info->time;
@@ -121,12 +125,22 @@ class BackupRun {
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
-    Status loaded = load_previous(*ids);
+    Status loaded = warn_of_restores();
+    if (loaded) loaded = load_previous(*ids);
     if (loaded && options_.resume) loaded = load_checkpoint();
     if (!loaded) return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
+    return {};
+  }
+
+  Status warn_of_restores() {
+    const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository_);
+    if (!restores) return is_unusable(restores.error()) ? Status() : restores.error();
+    for (const UnfinishedRestore& restore : *restores)
+      if (restore.is_into(info_.identity()))
+        environment_.notify("warning: this backup may lack keys, because " + restore.description());
     return {};
   }
 
@@ -137,6 +151,10 @@ class BackupRun {
       const Result<ManifestIndex> index = repository_.read_index(manifest_name(*id));
       if (!index && !is_unusable(index.error())) return index.error();
       if (!index) repository_.warn_of_unusable(index.error());
+      if (index && id == ids.rbegin() && index->summary.key != no_master_key &&
+          summary_.key == no_master_key)
+        environment_.notify("warning: this backup is not encrypted, but the newest one, " + *id +
+                            ", is; pass --key-file to encrypt");
       if (!index || !same_history(index->summary, summary_)) continue;
       previous_sequence_ = sequence_of(*id).value_or(0);
       if (summary_.founding == 0 || index->summary.key != summary_.key) return {};

@@ -1,7 +1,9 @@
 #include "backup/operations/prune.hpp"
 
 #include "backup/operations/catalog.hpp"
+#include "backup/operations/cluster_time.hpp"
 #include "backup/operations/create.hpp"
+#include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
 
 #include <algorithm>
@@ -58,8 +60,24 @@ Status delete_objects(Repository& repository, std::size_t count, unsigned worker
   });
 }
 
-Retention retention_of(const PruneOptions& options) {
-  return {options.keep, options.keep_within_seconds * 1'000'000};
+/// The expired backups that no unfinished restore needs.
+Result<std::vector<std::string>> backups_to_delete(Repository& repository,
+                                                   const std::vector<CatalogEntry>& catalog,
+                                                   const PruneOptions& options) {
+  const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository);
+  if (!restores) return restores.error();
+  const Retention retention{options.keep, options.keep_within_seconds * 1'000'000,
+                            repository.now() + clock_difference_max};
+  for (const CatalogEntry& entry : catalog)
+    if (retention.within != 0 && entry.summary.started > retention.latest_date)
+      repository.environment().notify("warning: backup " + entry.summary.id +
+                                      " is dated in the future; --keep-within does not count "
+                                      "back from it");
+  std::vector<std::string> ids = expired_backups(catalog, retention);
+  for (const UnfinishedRestore& restore : *restores)
+    if (std::erase(ids, restore.backup) > 0)
+      repository.environment().notify("keeping one more backup, because " + restore.description());
+  return ids;
 }
 
 /// Takes the exclusive lock. If the destination is too full even for that, it first deletes the
@@ -72,8 +90,10 @@ Result<std::vector<std::string>> lock_for_pruning(Repository& repository,
   if (!locked && locked.error().code == ErrorCode::no_space) {
     const Result<std::vector<CatalogEntry>> catalog = list_backups(repository);
     if (!catalog) return catalog.error();
+    const Result<std::vector<std::string>> ids = backups_to_delete(repository, *catalog, options);
+    if (!ids) return ids.error();
     if (std::ranges::all_of(*catalog, [](const CatalogEntry& e) { return e.damage.empty(); }))
-      deleted = expired_backups(*catalog, retention_of(options));
+      deleted = *ids;
     for (const std::string& id : deleted) {
       if (const Status removed = repository.remove(manifest_name(id)); !removed)
         return removed.error();
@@ -100,7 +120,9 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, &inventory->chunks);
   if (!catalog) return catalog.error();
 
-  PruneReport report{expired_backups(*catalog, retention_of(options))};
+  const auto expired = backups_to_delete(repository, *catalog, options);
+  if (!expired) return expired.error();
+  PruneReport report{*expired};
   std::vector<Digest>& unused = inventory->chunks;
   for (const CatalogEntry& entry : *catalog) {
     if (std::ranges::count(report.deleted, entry.summary.id) > 0) continue;

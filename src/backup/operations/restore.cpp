@@ -1,18 +1,20 @@
 #include "backup/operations/restore.hpp"
 
-#include "backup/operations/catalog.hpp"
+#include "backup/operations/cluster_time.hpp"
+#include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_access.hpp"
+#include "backup/operations/restore_checks.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
-#include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 namespace ouro::backup {
@@ -50,7 +52,7 @@ class RestoreRun {
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
     if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
-    const Result<ClusterInfo> info = retried([&] { return cluster_.info(); });
+    const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
     info_ = *info;
     began_ = environment_.elapsed();
@@ -60,6 +62,7 @@ class RestoreRun {
     writable_ = *locked;
     Status status = choose_backup(*ids);
     if (status && options_.access) status = check_access();
+    if (status) status = survey();
     if (status && !report_.resumed) status = prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
@@ -69,7 +72,7 @@ class RestoreRun {
           fmt::format("warning: the earlier keys of bucket {} were deleted, and the restore is "
                       "incomplete; repeat the command with --yes to finish it",
                       fmt::join(emptied_, ", ")));
-    return status.error();
+    return changed_ ? as_incomplete(status.error()) : status.error();
   }
 
  private:
@@ -89,7 +92,7 @@ class RestoreRun {
   }
 
   RestoreTarget keys_of(const BucketState& state) {
-    return {cluster_, repository_, state.info, options_.prefix};
+    return {cluster_, repository_, state.info, options_.prefix, info_.feature_level >= 3};
   }
 
   /// Whether a restore by prefix leaves the bucket itself as it is.
@@ -103,11 +106,11 @@ class RestoreRun {
     if (!id) return id.error();
     if (Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
     if (id->empty()) {
-      const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository_, nullptr);
-      if (!catalog) return catalog.error();
-      const Result<DefaultBackup> latest = latest_backup(*catalog, info_.id, info_.founding);
+      const Result<DefaultBackup> latest = default_backup(repository_, info_);
       if (!latest) return latest.error();
-      if (!latest->warning.empty()) environment_.notify(latest->warning);
+      doubt_ = latest->doubt;
+      if (!doubt_.empty())
+        environment_.notify("warning: " + doubt_ + "; to restore that one, pass --backup");
       id = latest->id;
     }
     journal_ = {*id};
@@ -199,22 +202,26 @@ class RestoreRun {
 
   /// Users and roles are imported last, because they change what this run may do.
   Status check_access() {
-    if (info_.feature_level < 2)
-      return Error{ErrorCode::unsupported, "--users needs feature level 2; nothing was changed"};
-    const Result<Caller> caller = retried([&] { return cluster_.caller(); });
-    if (!caller) return caller.error();
-    if (!caller->may_import_access)
-      return Error{ErrorCode::denied, "--users needs the permission auth; nothing was changed"};
-    const Result<std::string> current = retried([&] { return cluster_.export_access(); });
-    if (!current) return current.error();
-    Result<AccessImport> planned = plan_access_import(manifest_.access, *current, caller->user);
+    Result<AccessImport> planned = prepare_access_import(cluster_, environment_, info_, manifest_);
     if (!planned) return planned.error();
     access_ = *std::move(planned);
-    if (access_.spares_user)
-      environment_.notify("warning: user " + caller->user +
-                          " and that user's roles are not restored, because the backup would take "
-                          "the permission auth from the user who restores it");
     return {};
+  }
+
+  /// Reads the selected keys in advance if the prefix or the cluster's time may be wrong.
+  Status survey() {
+    const WallTime now = repository_.now();
+    // A clock that is before the backup's date is the wrong one.
+    const bool ahead = is_suspiciously_ahead(info_, now) && manifest_.summary.started <= now;
+    if (!ahead && (options_.prefix.empty() || report_.resumed)) return {};
+    Result<SelectionSurvey> found = survey_selection(repository_, manifest_, options_.prefix,
+                                                     ahead ? now : info_.time, options_.workers);
+    if (!found) return found.error();
+    survey_ = *std::move(found);
+    if (ahead && survey_->next_expiry <= info_.time) return time_is_ahead(info_, now);
+    if (options_.prefix.empty() || survey_->keys > 0 || !survey_->intact) return {};
+    return Error{ErrorCode::not_found, "no selected key of backup " + journal_.backup +
+                                           " begins with that prefix; nothing was changed"};
   }
 
   /// The names of the buckets that have keys to replace, in order.
@@ -224,8 +231,8 @@ class RestoreRun {
       const BucketState& state = states[i];
       Result<bool> has_keys = !state.empty;
       if (is_kept(state)) {
-        if (const Status same = check_same_type(manifest_.buckets[i].info, state.info); !same)
-          return same.error();
+        const Status fits = check_merge(manifest_.buckets[i].info, state, info_);
+        if (!fits) return fits.error();
         has_keys = keys_of(state).has_keys();
       }
       if (!has_keys) return cannot_restore(state.info.name, has_keys.error());
@@ -247,6 +254,10 @@ class RestoreRun {
           fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
                       "the contents, or restore one bucket under another name with --as",
                       options_.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
+    if (!doubt_.empty())
+      return Error{ErrorCode::invalid_argument,
+                   doubt_ + "; nothing was changed. Choose one with --backup"};
+    if (survey_ && survey_->intact) return repository_.lock().confirm();
     const auto problems =
         ChunkVerifier(repository_, options_.workers).verify(manifest_.buckets, key_);
     if (!problems) return problems.error();
@@ -264,14 +275,17 @@ class RestoreRun {
     journal_.into_empty = occupied->empty();
     Status status = check_replacement(*occupied);
     // These can be refused, so they come before anything is deleted.
-    if (status) status = check_creation(*states);
+    if (status) status = check_writes(*states);
     if (status) status = raise_era();
+    // From here on, prune keeps the backup, and a repeated restore knows which one it was.
+    if (status) status = save_journal();
     if (!status) return status;
     for (std::size_t i = 0; i < states->size(); ++i) {
       const BucketState& state = (*states)[i];
       if (!is_kept(state)) {
         status = prepare(with_default_replication(manifest_.buckets[i].info, state.info), state);
       } else if (std::ranges::binary_search(*occupied, state.info.name)) {
+        changed_ = true;
         emptied_.push_back(state.info.name);
         status = keys_of(state).remove_keys();
       }
@@ -283,12 +297,21 @@ class RestoreRun {
     return {};
   }
 
-  Status check_creation(const std::vector<BucketState>& states) {
-    const Result<ClusterInfo> now = retried([&] { return cluster_.info(); });
+  Status check_writes(const std::vector<BucketState>& states) {
+    const Result<ClusterInfo> now = info_with_settled_time(cluster_, environment_);
     if (!now) return now.error();
     std::vector<BucketBackup> created;
-    for (std::size_t i = 0; i < states.size(); ++i)
-      if (!is_kept(states[i])) created.push_back({manifest_.buckets[i].info});
+    for (std::size_t i = 0; i < states.size(); ++i) {
+      BucketInfo bucket = states[i].info;
+      if (!is_kept(states[i])) {
+        bucket = with_default_replication(manifest_.buckets[i].info, bucket);
+        created.push_back({bucket});
+      }
+      Status fits = journal_.into_empty ? Status() : check_quorums(bucket, *now);
+      if (fits && survey_ && !options_.prefix.empty())
+        fits = check_value_size(bucket, survey_->largest_values[i]);
+      if (!fits) return fits;
+    }
     return check_strong_creation(created, *now);
   }
 
@@ -311,6 +334,7 @@ class RestoreRun {
     const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
     const Preparation steps = prepare_bucket(bucket, wanted, target);
     Status status;
+    if (steps != Preparation()) changed_ = true;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && !target.empty) emptied_.push_back(bucket.name);
@@ -320,6 +344,7 @@ class RestoreRun {
   }
 
   Status load_chunks() {
+    changed_ = true;
     for (std::size_t i = 0; i < manifest_.buckets.size(); ++i)
       for (const Segment& segment : manifest_.buckets[i].segments)
         for (const Chunk& chunk : segment.chunks)
@@ -376,11 +401,9 @@ class RestoreRun {
     for (RecordIterator each(*records); each.next();) ++keys;
     for (const std::string_view part : *batches) {
       if (cancelled) return interruption();
-      bool again = repeated;
-      const Result<std::uint64_t> left_out = retried([&] {
-        return write_batch(
-            {bucket, journal_.generations[task.bucket], part, std::exchange(again, true)});
-      });
+      const Result<std::uint64_t> left_out =
+          write_with_retries(cluster_, environment_, info_,
+                             {bucket, journal_.generations[task.bucket], part, repeated});
       if (!left_out) return cannot_restore(bucket, left_out.error());
       expired += *left_out;
     }
@@ -392,35 +415,26 @@ class RestoreRun {
     return {};
   }
 
-  /// Returns how many of the keys have expired.
-  Result<std::uint64_t> write_batch(RecordBatch batch) {
-    RecordIterator first(batch.records);
-    if (!first.next() || !needs_parts(first.record())) return cluster_.write(batch);
-    for (const std::string& part : record_parts(first.record())) {
-      batch.records = part;
-      Result<std::uint64_t> expired = cluster_.write(batch);
-      if (!expired) return expired;
-      batch.append = batch.append || *expired == 0;
-    }
-    return std::uint64_t{batch.append ? 0U : 1U};
-  }
-
   /// Keys that this run has written are gone if their bucket or the cluster was replaced meanwhile.
   Status check_target_unchanged() {
     const Result<std::vector<BucketState>> states = targets(false);
     if (!states) return states.error();
     const Result<ClusterInfo> now = retried([&] { return cluster_.info(); });
     if (!now) return now.error();
-    if (now->may_be(info_) && generations_of(*states) == journal_.generations) return {};
+    if (!now->may_be(info_)) return cluster_replaced();
+    if (generations_of(*states) != journal_.generations)
+      return Error{ErrorCode::stale_epoch,
+                   "a bucket was dropped or truncated during the restore; repeat it with --yes"};
+    if (options_.prefix.empty() || !report_.problems.empty()) return {};
+    // Another restore by prefix leaves the generation as it is.
+    RestoreJournal complete;
+    complete.done = complete.started = tasks_.size();
+    const Result<bool> same = matches_progress(complete, *states);
+    if (!same) return same.error();
+    if (*same) return {};
     return Error{ErrorCode::stale_epoch,
-                 "a bucket was dropped or truncated, or the cluster was replaced, during the "
-                 "restore; repeat the command"};
-  }
-
-  /// Without the permission to delete it, the journal is replaced by one of no backup.
-  void discard_journal() {
-    if (writable_ && !repository_.remove(journal_object()))
-      static_cast<void>(repository_.put(journal_object(), seal_journal({}, environment_)));
+                 "another restore or a client changed keys with that prefix during the restore; "
+                 "stop it, and repeat the command with --yes"};
   }
 
   Status finish() {
@@ -439,7 +453,10 @@ class RestoreRun {
     if (options_.access)
       if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)
         return set;
-    if (report_.problems.empty()) discard_journal();
+    if (!writable_ || !report_.problems.empty()) return {};
+    discard_journal(repository_, journal_object());
+    if (options_.buckets.empty() && options_.prefix.empty() && options_.rename.empty())
+      discard_journals(repository_, info_.identity(), journal_.backup);
     return {};
   }
 
@@ -453,6 +470,9 @@ class RestoreRun {
   AccessImport access_;
   Manifest manifest_;  // with the selected buckets only
   const MasterKey* key_ = nullptr;
+  std::string doubt_;  // see DefaultBackup
+  std::optional<SelectionSurvey> survey_;
+  bool changed_ = false;              // this run may have changed the cluster
   std::vector<std::string> emptied_;  // buckets whose keys this run has deleted
 
   std::mutex mutex_;  // guards the rest while workers run

@@ -2,8 +2,10 @@
 
 #include "backup/operations/restore_plan.hpp"
 #include "base/hash.hpp"
+#include "runtime/record_parts.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace ouro::backup {
@@ -11,17 +13,25 @@ namespace {
 
 constexpr std::size_t values_in_progress_max = 4'000'000;
 
-/// A hash of each value that outlives `horizon`, with its key. It omits the expiry time, which a
-/// strong bucket rounds.
-std::vector<std::uint64_t> fingerprints(std::string_view records, WallTime horizon) {
-  std::vector<std::uint64_t> hashes;
+/// A strong bucket rounds expiry times, and counts them from a little after the request.
+constexpr WallTime expiry_shift_max = 30'000'000;
+
+struct Fingerprint {
+  std::uint64_t hash = 0;     ///< Of the key and the value, without its expiry time.
+  bool near_horizon = false;  ///< Its restored copy may expire on the other side of the horizon.
+};
+
+/// Of each value that outlives `horizon`.
+std::vector<Fingerprint> fingerprints(std::string_view records, WallTime horizon) {
+  std::vector<Fingerprint> hashes;
   for (RecordIterator each(records); each.next();) {
     for (const RecordValue& value : each.record().values) {
       if (value.expires != 0 && value.expires <= horizon) continue;
       std::uint64_t hash = hash64(each.record().key);
       for (const std::string_view part : {value.content_type, value.meta, value.bytes})
         hash = hash64(part, hash);
-      hashes.push_back(hash);
+      hashes.push_back(
+          {hash, value.expires != 0 && value.expires <= horizon + 2 * expiry_shift_max});
     }
   }
   return hashes;
@@ -36,11 +46,45 @@ WallTime comparison_horizon(const BucketBackup& bucket, WallTime now) {
   return horizon;
 }
 
+Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch) {
+  RecordIterator first(batch.records);
+  if (!first.next() || !needs_parts(first.record())) return cluster.write(batch);
+  for (const std::string& part : record_parts(first.record())) {
+    batch.records = part;
+    Result<std::uint64_t> expired = cluster.write(batch);
+    if (!expired) return expired;
+    batch.append = batch.append || *expired == 0;
+  }
+  return std::uint64_t{batch.append ? 0U : 1U};
+}
+
 }  // namespace
+
+Error cluster_replaced() {
+  return {
+      ErrorCode::stale_epoch,
+      "the cluster was replaced during the restore; repeat the command with --yes to start over"};
+}
+
+Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environment,
+                                         const ClusterInfo& target, RecordBatch batch) {
+  if (environment.interrupted()) return interruption();
+  bool is_retry = false;
+  return with_retries(environment, [&]() -> Result<std::uint64_t> {
+    if (std::exchange(is_retry, true)) {
+      batch.repeated = true;
+      const Result<ClusterInfo> now = cluster.info();
+      if (!now) return now.error();
+      if (!now->may_be(target)) return cluster_replaced();
+    }
+    return write_in_parts(cluster, batch);
+  });
+}
 
 Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& visit) {
   Environment& environment = repository_.environment();
   PageRequest request{bucket_.name, bucket_.generation};
+  request.leased = sees_leased_ && bucket_.strong;
   do {
     if (environment.interrupted()) return interruption();
     Result<RecordPage> page = with_retries(environment, [&] { return cluster_.read(request); });
@@ -103,17 +147,20 @@ Result<bool> RestoreTarget::matches(const BucketBackup& source, const MasterKey*
       if (!chain) continue;
       const Result<std::string> records = select_records(std::move(chain->records), prefix_);
       if (!records) return records.error();
-      for (const std::uint64_t hash : fingerprints(*records, horizon)) {
-        if (done) difference += hash;
-        if (!done) in_progress.push_back(hash);
+      for (const auto [hash, near_horizon] :
+           fingerprints(*records, horizon - std::min(horizon, expiry_shift_max))) {
+        if (done && !near_horizon)
+          difference += hash;
+        else
+          in_progress.push_back(hash);
       }
       if (in_progress.size() > values_in_progress_max) return false;
     }
   }
   std::ranges::sort(in_progress);
   const Status scanned = scan([&](std::string_view records) -> Result<bool> {
-    for (const std::uint64_t hash : fingerprints(records, horizon))
-      if (!std::ranges::binary_search(in_progress, hash)) difference -= hash;
+    for (const Fingerprint& value : fingerprints(records, horizon))
+      if (!std::ranges::binary_search(in_progress, value.hash)) difference -= value.hash;
     return true;
   });
   if (!scanned) return scanned.error();

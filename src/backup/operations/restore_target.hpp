@@ -1,4 +1,4 @@
-// Reads and deletes the keys that a bucket of the cluster has before or during a restore.
+// Reads, writes and deletes the keys that a bucket of the cluster has before or during a restore.
 #pragma once
 
 #include "backup/cluster.hpp"
@@ -18,13 +18,25 @@ struct BucketProgress {
   std::size_t started = 0;  ///< No chunk from this one on was begun.
 };
 
+/// The error of a restore whose cluster was rebuilt while it ran.
+Error cluster_replaced();
+
+/// Writes a batch into the cluster that `target` describes, and returns how many of its keys have
+/// expired. A retry fails with cluster_replaced() if it would reach another cluster.
+Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environment,
+                                         const ClusterInfo& target, RecordBatch batch);
+
 /// The keys with a prefix, which may be empty, in one generation of a bucket. Each function reads
 /// the bucket one page at a time. For one thread; borrows its arguments.
 class RestoreTarget {
  public:
   RestoreTarget(Cluster& cluster, Repository& repository, const BucketInfo& bucket,
-                std::string_view prefix)
-      : cluster_(cluster), repository_(repository), bucket_(bucket), prefix_(prefix) {}
+                std::string_view prefix, bool sees_leased)
+      : cluster_(cluster),
+        repository_(repository),
+        bucket_(bucket),
+        prefix_(prefix),
+        sees_leased_(sees_leased) {}
 
   Result<bool> has_keys();
   Status remove_keys();
@@ -43,6 +55,7 @@ class RestoreTarget {
   Repository& repository_;
   const BucketInfo& bucket_;
   std::string_view prefix_;
+  bool sees_leased_;  // see PageRequest::leased
 };
 
 }  // namespace ouro::backup

@@ -81,7 +81,7 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
       const bool lacks_key = error.code == ErrorCode::invalid_argument;
       if (lacks_key && ++without_key == ids->size()) return error;
       if (!lacks_key && !is_damage(error) && error.code != ErrorCode::unsupported) return error;
-      backups.push_back({Summary{id}, {error.message}});
+      backups.push_back({Summary{id}, {error.message}, lacks_key});
       continue;
     }
     auto problems = verifier.verify(manifest->buckets, *repository.key_of(manifest->summary));

@@ -30,6 +30,7 @@ class ChunkVerifier {
 struct VerifiedBackup {
   Summary summary{};  ///< Only `id` if the manifest is unreadable.
   std::vector<std::string> problems{};
+  bool lacks_key = false;  ///< It was not read, because its key was not given.
 };
 
 /// Verifies the backup that `wanted` names, or all if it is empty. A backup whose key is not given

@@ -6,7 +6,9 @@
 #include "net/os/system_random.hpp"
 
 #include <fmt/format.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -49,6 +51,43 @@ Result<std::vector<std::string>> list_files(const std::string& root, const std::
   return subdirectories;
 }
 
+/// While it exists, a thread of root accesses files as the owner of the directory that `name` goes
+/// into. What it creates then belongs to that user, and that user's symbolic links give no access
+/// to root's files.
+class ActingAsOwner {
+ public:
+  ActingAsOwner(const std::string& root, const std::string& name) {
+    struct stat owner {};
+    if (::geteuid() != 0 || ::stat(root.c_str(), &owner) != 0) return;
+    fs::path path = root;
+    for (const fs::path& part : fs::path(name).parent_path()) {
+      struct stat info {};
+      path /= part;
+      if (!S_ISDIR(owner.st_mode) || ::lstat(path.c_str(), &info) != 0) break;
+      owner = info;
+    }
+    if (owner.st_uid == 0) return;
+    acting_ = true;
+    ::setfsgid(owner.st_gid);
+    ::setfsuid(owner.st_uid);
+    // An owner who cannot reach the destination does not use it.
+    if (::stat(root.c_str(), &owner) != 0) stop();
+  }
+  ~ActingAsOwner() {
+    if (acting_) stop();
+  }
+  ActingAsOwner(const ActingAsOwner&) = delete;
+  ActingAsOwner& operator=(const ActingAsOwner&) = delete;
+
+ private:
+  static void stop() {
+    ::setfsuid(0);
+    ::setfsgid(::getegid());
+  }
+
+  bool acting_ = false;
+};
+
 }  // namespace
 
 Result<std::string> DirectoryStore::get(const std::string& name) {
@@ -63,6 +102,7 @@ Result<std::string> DirectoryStore::get(const std::string& name) {
 Status DirectoryStore::put(const std::string& name, const std::string& bytes) {
   net::PosixFileSystem files;
   const std::string path = root_ + "/" + name;
+  const ActingAsOwner owner(root_, name);
   // Two runs can write the same object at once.
   const std::string partial =
       fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());

@@ -25,12 +25,18 @@ bool is_retained_object(const S3Error& error) {
   return error.code.starts_with("ObjectLocked") || error.message.find("WORM") != std::string::npos;
 }
 
+/// Ceph responds to a full quota with 403, and MinIO with 400.
+bool is_out_of_space(unsigned status, const S3Error& error) {
+  return status == 507 ||
+         has_error_code(error, {"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"});
+}
+
 ErrorCode s3_error_code(unsigned status, const S3Error& error) {
+  if (is_out_of_space(status, error)) return ErrorCode::no_space;
   if (status == 401 || status == 403 || rejects_credentials(error) || is_retained_object(error) ||
       error.code == "InvalidObjectState")
     return ErrorCode::denied;
   if (status == 404 && error.code != "NoSuchBucket") return ErrorCode::not_found;
-  if (status == 507) return ErrorCode::no_space;
   const bool damaged_in_transit =
       has_error_code(error, {"BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody"});
   const bool transient =

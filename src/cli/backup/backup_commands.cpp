@@ -31,6 +31,7 @@ struct BackupArguments {
   unsigned workers = 4;
   unsigned lock_ttl_seconds = 60;
   bool yes = false;
+  const char* how_to_continue = "repeat the command to continue";
   backup::CreateOptions create;
   backup::RestoreOptions restore;
   backup::PruneOptions prune;
@@ -57,7 +58,7 @@ int run_on_destination(const BackupArguments& arguments, const Operation& operat
   std::optional<decltype(operation(repository, process))> result;
   process.run(repository.lock(), [&] { result.emplace(operation(repository, process)); });
   return *result ? print_report(**result, arguments.reach.json)
-                 : print_backup_error(result->error());
+                 : print_backup_error(result->error(), arguments.how_to_continue);
 }
 
 Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
@@ -81,6 +82,7 @@ int run_backup_create(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   arguments.create.workers = arguments.workers;
+  arguments.how_to_continue = "repeat the command; with --resume it skips what was already read";
   std::optional<backup::Summary> created;
   const int code = run_on_destination(
       arguments,

@@ -95,8 +95,9 @@ int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
 
 int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) {
   Json items = Json::array();
-  std::size_t bad = 0;
-  for (const auto& [summary, problems] : backups) {
+  std::size_t bad = 0, without_key = 0;
+  for (const auto& [summary, problems, lacks_key] : backups) {
+    without_key += lacks_key ? 1 : 0;
     bad += problems.empty() ? 0 : 1;
     items.emplace_back(summary_json(summary))
         .update(Json{{"ok", problems.empty()}, {"problems", problems}});
@@ -110,7 +111,9 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
   if (bad == 0) return done;
   std::fflush(stdout);
   say_error(with_noun(bad, "backup") + " failed verification",
-            "take a new backup, which does not depend on damaged chunks");
+            bad == without_key ? "they were not read; pass the key file that each was made with, "
+                                 "and select it with --backup"
+                               : "take a new backup, which does not depend on damaged chunks");
   return failed;
 }
 
@@ -153,11 +156,10 @@ int print_report(const backup::PruneReport& report, bool json) {
   return done;
 }
 
-int print_backup_error(const Error& error) {
+int print_backup_error(const Error& error, const char* how_to_continue) {
   const bool transient = backup::is_transient(error);
   const bool stopped = error.code == ErrorCode::closed;
-  say_error(error.message,
-            transient || stopped ? "repeat the command to continue; finished work is reused" : "");
+  say_error(error.message, transient || stopped ? how_to_continue : "");
   switch (error.code) {
     case ErrorCode::invalid_argument:
       return wrong_usage;

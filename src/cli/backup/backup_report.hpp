@@ -17,6 +17,7 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json);
 int print_report(const backup::RestoreReport& report, bool json);
 int print_report(const backup::PruneReport& report, bool json);
 
-int print_backup_error(const Error& error);
+/// `how_to_continue` is the hint after an interruption or a transient error.
+int print_backup_error(const Error& error, const char* how_to_continue = "repeat the command");
 
 }  // namespace ouro::cli

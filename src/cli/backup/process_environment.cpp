@@ -50,6 +50,10 @@ Duration ProcessEnvironment::elapsed() {
   return elapsed_;
 }
 
+WallTime ProcessEnvironment::wall() const {
+  return static_cast<WallTime>(read_system_clock(CLOCK_REALTIME) / std::chrono::microseconds(1));
+}
+
 void ProcessEnvironment::wait(Duration time) {
   constexpr Duration step = std::chrono::milliseconds(100);
   for (; time > Duration() && !interrupted_; time -= step)

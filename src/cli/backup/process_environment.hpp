@@ -21,6 +21,7 @@ class ProcessEnvironment final : public backup::Environment {
  public:
   std::uint64_t next() override;
   Duration elapsed() override;
+  WallTime wall() const override;
   void wait(Duration time) override;
   bool interrupted() override { return interrupted_; }
   void notify(const std::string& message) override;

@@ -1,0 +1,35 @@
+// The restores that have begun to change a cluster and have not finished.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/operations/catalog.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+struct UnfinishedRestore {
+  std::string journal{};  ///< The object's name.
+  std::string backup{};
+
+  /// `identity` is ClusterInfo::identity().
+  bool is_into(std::uint64_t identity) const;
+  /// Says which restore this is, and how to finish or abandon it.
+  std::string description() const;
+};
+
+/// Those that the destination has a journal of, whether they run or were interrupted.
+Result<std::vector<UnfinishedRestore>> unfinished_restores(Repository& repository);
+
+/// latest_backup(), unless a restore of another backup into the cluster is unfinished: a backup
+/// that was taken since has only a part of the keys. That is an invalid_argument error.
+Result<DefaultBackup> default_backup(Repository& repository, const ClusterInfo& cluster);
+
+/// Deletes a journal, or without the permission to do so replaces it by one of no backup.
+void discard_journal(Repository& repository, const std::string& name);
+/// Discards the journals of all restores of a backup into a cluster that now has all of it.
+void discard_journals(Repository& repository, std::uint64_t identity, const std::string& backup);
+
+}  // namespace ouro::backup

@@ -1,0 +1,132 @@
+#include "backup/operations/restore_checks.hpp"
+
+#include "backup/operations/parallel.hpp"
+#include "backup/operations/restore_plan.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+std::uint64_t numeric_property(const nlohmann::json& properties, const char* name,
+                               std::uint64_t otherwise) {
+  const auto found = properties.find(name);
+  const bool is_number = found != properties.end() && found->is_number_unsigned();
+  return is_number ? found->get<std::uint64_t>() : otherwise;
+}
+
+void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupRecord& record,
+                   WallTime now) {
+  ++survey.keys;
+  for (const RecordValue& value : record.values) {
+    if (value.expires != 0 && value.expires <= now) continue;
+    survey.largest_values[bucket] = std::max(survey.largest_values[bucket], value.bytes.size());
+    if (value.expires != 0) survey.next_expiry = std::min(survey.next_expiry, value.expires);
+  }
+}
+
+}  // namespace
+
+Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
+                                         std::string_view prefix, WallTime now, unsigned workers) {
+  const Result<const MasterKey*> key = repository.key_of(manifest.summary);
+  if (!key) return key.error();
+  std::vector<std::pair<std::size_t, const Chunk*>> chunks;
+  for (std::size_t i = 0; i < manifest.buckets.size(); ++i)
+    for (const Segment& segment : manifest.buckets[i].segments)
+      for (const Chunk& chunk : segment.chunks) chunks.emplace_back(i, &chunk);
+  SelectionSurvey survey{0, std::vector<std::size_t>(manifest.buckets.size())};
+  std::mutex mutex;
+  const Status read =
+      run_parallel(chunks.size(), workers, [&](std::size_t i, const auto&) -> Status {
+        if (repository.environment().interrupted()) return interruption();
+        const auto chain = repository.read_chain(*chunks[i].second, *key);
+        if (!chain && !is_damage(chain.error())) return chain.error();
+        RecordIterator each(chain ? std::string_view(chain->records) : std::string_view());
+        const std::lock_guard lock(mutex);
+        while (each.next())
+          if (each.record().key.starts_with(prefix))
+            add_to_survey(survey, chunks[i].first, each.record(), now);
+        if (!chain || !each.status()) survey.intact = false;
+        return {};
+      });
+  if (!read) return read.error();
+  return survey;
+}
+
+Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
+                                           const ClusterInfo& info, const Manifest& manifest) {
+  if (info.feature_level < 2)
+    return Error{ErrorCode::unsupported, "--users needs feature level 2; nothing was changed"};
+  const Result<Caller> caller = with_retries(environment, [&] { return cluster.caller(); });
+  if (!caller) return caller.error();
+  if (!caller->may_import_access)
+    return Error{ErrorCode::denied, "--users needs the permission auth; nothing was changed"};
+  const auto current = with_retries(environment, [&] { return cluster.export_access(); });
+  if (!current) return current.error();
+  Result<AccessImport> planned = plan_access_import(manifest.access, *current, caller->user);
+  if (planned && planned->spares_user)
+    environment.notify("warning: user " + caller->user +
+                       " and that user's roles are not restored, because the backup would take "
+                       "the permission auth from the user who restores it");
+  return planned;
+}
+
+Status check_merge(const BucketInfo& source, const BucketState& target,
+                   const ClusterInfo& cluster) {
+  Status same = check_same_type(source, target.info);
+  if (!same || !target.info.strong || target.empty || cluster.feature_level >= 3) return same;
+  return Error{ErrorCode::unsupported,
+               "restoring by prefix into strong bucket " + target.info.name +
+                   ", which is not empty, needs feature level 3; nothing was changed. Finish the "
+                   "upgrade, or restore under another name with --as"};
+}
+
+Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster) {
+  constexpr std::uint64_t default_replicas = 3;
+  if (bucket.strong || cluster.nodes_down == 0) return {};
+  const nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
+  const std::uint64_t nodes = cluster.nodes;
+  const std::uint64_t n = std::min(numeric_property(properties, "n", default_replicas), nodes);
+  const std::uint64_t up = nodes - std::min<std::uint64_t>(cluster.nodes_down, nodes);
+  const std::uint64_t primaries = n - std::min<std::uint64_t>(cluster.nodes_down, n);
+  const bool sloppy = !properties.contains("sloppy") || properties.at("sloppy") != false;
+  // Replacing a key reads it first.
+  for (const std::string_view name : {"w", "pw", "r", "pr"}) {
+    const bool of_primaries = name.starts_with('p');
+    const std::uint64_t needed =
+        std::min(n, numeric_property(properties, name.data(), of_primaries ? 0 : n / 2 + 1));
+    if (needed > (of_primaries || (name == "w" && !sloppy) ? primaries : up))
+      return Error{ErrorCode::busy,
+                   fmt::format("bucket {} needs {}={}, but {} of {} nodes are up; nothing was "
+                               "changed. Start the others",
+                               bucket.name, name, needed, up, nodes)};
+  }
+  return {};
+}
+
+Status check_value_size(const BucketInfo& bucket, std::size_t size) {
+  const std::uint64_t limit =
+      numeric_property(nlohmann::json::parse(bucket.properties, nullptr, false), "value_max", size);
+  if (!bucket.strong || size <= limit) return {};
+  return Error{ErrorCode::invalid_argument,
+               fmt::format("the backup has a value of {} bytes, but strong bucket {} has "
+                           "value_max={}; nothing was changed. Raise it with ouro bucket set",
+                           size, bucket.name, limit)};
+}
+
+Error as_incomplete(Error error) {
+  if (!is_transient(error)) return error;
+  // A node says this of a single write.
+  constexpr std::string_view untrue = "nothing was done; ";
+  if (const std::size_t at = error.message.find(untrue); at != std::string::npos)
+    error.message.erase(at, untrue.size());
+  return {ErrorCode::io, error.message + "; the restore is incomplete, so repeat the command"};
+}
+
+}  // namespace ouro::backup

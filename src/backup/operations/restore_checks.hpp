@@ -1,0 +1,48 @@
+// What a restore checks before it changes anything, so that it does not fail halfway.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/operations/restore_access.hpp"
+#include "backup/repository.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+/// What the selected keys of a backup are like.
+struct SelectionSurvey {
+  std::uint64_t keys = 0;
+  std::vector<std::size_t> largest_values{};  ///< Bytes, for each bucket.
+  WallTime next_expiry = std::numeric_limits<WallTime>::max();
+  bool intact = true;  ///< Otherwise the damaged chunks are left out of the above.
+};
+
+/// Reads all chunks of `manifest`. `next_expiry` is the first after `now`.
+Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
+                                         std::string_view prefix, WallTime now, unsigned workers);
+
+/// The users and roles of `manifest` that the caller may import. Errors: unsupported, denied.
+Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
+                                           const ClusterInfo& info, const Manifest& manifest);
+
+// The rest is pure code. `bucket` has the properties with which its keys will be written.
+
+/// check_same_type(), and error unsupported if the target may have keys that cannot be seen.
+Status check_merge(const BucketInfo& source, const BucketState& target, const ClusterInfo& cluster);
+
+/// Error busy if some keys of an ordinary bucket may lack a quorum on the nodes that are up.
+Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster);
+
+/// Error invalid_argument if a strong bucket rejects a value of this size.
+Status check_value_size(const BucketInfo& bucket, std::size_t size);
+
+/// `error` as the outcome of a restore that has changed the cluster. It is never transient, which
+/// would mean that nothing was changed.
+Error as_incomplete(Error error);
+
+}  // namespace ouro::backup

@@ -24,9 +24,9 @@ SimWorld& Machine::boot() {
   check(!running());
   world_.reset();
   ++boots_;
-  world_ =
-      std::make_unique<SimWorld>(Surroundings{scheduler_, network_, disk_, wall_, lane_timing_},
-                                 node_, scheduler_.new_life(), options_.loops, split_mix(seeds_));
+  world_ = std::make_unique<SimWorld>(
+      Surroundings{scheduler_, network_, disk_, wall_, lane_timing_, origin_}, node_,
+      scheduler_.new_life(), options_.loops, split_mix(seeds_));
   return *world_;
 }
 
@@ -44,6 +44,8 @@ void Machine::power_loss(CrashPolicy policy) {
     world_->detach();
   }
   disk_.crash(policy, split_mix(seeds_));
+  origin_.reset();
+  ++clock_id_;
 }
 
 void Machine::pause(Duration time) {

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ouro::sim {
@@ -38,6 +39,9 @@ class Machine {
   bool running() const { return world_ != nullptr && !scheduler_.is_dead(world_->life()); }
   /// How often it was booted.
   unsigned boots() const { return boots_; }
+  /// Names the monotonic clock, which runs on across kill() and starts anew after power_loss().
+  /// Never 0.
+  std::uint64_t clock_id() const { return clock_id_; }
 
   /// A new process on what is on the disk. Must not be running. Destroys the world of the last
   /// life.
@@ -67,6 +71,8 @@ class Machine {
   WallClock wall_;
   std::shared_ptr<LaneTiming> lane_timing_;
   unsigned boots_ = 0;
+  std::uint64_t clock_id_ = 1;
+  std::optional<Duration> origin_;
   std::unique_ptr<SimWorld> world_;
 };
 

@@ -7,7 +7,7 @@ namespace ouro::sim {
 
 namespace {
 
-// Up to a year, so that no two lives' instants look alike.
+// Up to a year, so that no two boots' instants look alike.
 Duration draw_origin(std::uint64_t& seeds) {
   constexpr std::uint64_t year = std::uint64_t{365} * 24 * 3600 * 1'000'000'000;
   return Duration(split_mix(seeds) % year);
@@ -40,7 +40,8 @@ SimWorld::SimWorld(Surroundings around, NodeId node, Life life, std::size_t loop
                    std::uint64_t seed)
     : around_(std::move(around)), node_(node), life_(life), seeds_(seed) {
   check(loops >= 1);
-  const Duration origin = draw_origin(seeds_);
+  const Duration origin = around_.origin.value_or(draw_origin(seeds_));
+  around_.origin = origin;
   for (std::size_t i = 0; i < loops; ++i)
     loops_.push_back(
         std::make_unique<SimLoop>(around_, node, life, origin, split_mix(seeds_), Accepts::data));

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct Surroundings {
   FileSystem& files;
   const WallClock& wall;
   std::shared_ptr<const LaneTiming> lane_timing;
+  /// Of the machine's monotonic clock (see SimClock). The first process after a boot draws it.
+  std::optional<Duration>& origin;
 };
 
 /// Ends in this order, by a kill as well as by a shutdown:

@@ -168,6 +168,7 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
   config.host = "m" + std::to_string(to_integer(machine));
   config.http_port = 7070;
   config.peer_port = 7170;
+  config.machine_boot = host.machine->clock_id();
   config.hints = options_.hints;
   config.repair = options_.repair;
   config.spans = options_.spans;

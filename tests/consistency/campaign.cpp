@@ -16,6 +16,9 @@ std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& cli
   if (name == "bank") return make_bank_workload(client);
   if (name == "cycle") return make_cycle_workload(client);
   if (name == "watch") return make_watch_workload(client);
+  if (name == "leases") return make_lease_workload(client);
+  if (name == "ranges") return make_range_workload(client);
+  if (name == "ttl") return make_ttl_workload(client);
   check(name == "locks" || name == "unfenced");
   return make_lock_workload(client, name == "locks");
 }
@@ -33,9 +36,22 @@ Campaign::~Campaign() = default;
 
 const std::vector<std::string>& Campaign::violations() const { return client_->violations(); }
 
+const std::map<std::string, std::size_t>& Campaign::checks() const { return client_->checks(); }
+
+ClusterFacts& Campaign::facts() { return client_->facts(); }
+
+RestRequest Campaign::bucket_request(bool watch) const {
+  const Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
+  return {"PUT", "/v1/buckets/" + options_.bucket, properties.dump()};
+}
+
+Task<void> Campaign::turn_watch_on() {
+  const RestResponse response = co_await client_->send_until_answered(bucket_request(true));
+  client_->has_status(response, {200});
+}
+
 Task<void> Campaign::prepare() {
-  const Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", true}};
-  RestRequest create("PUT", "/v1/buckets/" + options_.bucket, properties.dump());
+  RestRequest create = bucket_request(facts().created_with_watch);
   create.timeout = 1min;
   RestResponse created = co_await client_->send_until_answered(create);
   // Nodes that have just started may not have heard from each other.
@@ -48,8 +64,13 @@ Task<void> Campaign::prepare() {
 }
 
 Task<void> Campaign::run(Duration time) {
+  const Transport& transport = client_->transport();
+  return run_while(
+      [&transport, end = transport.elapsed() + time] { return transport.elapsed() < end; });
+}
+
+Task<void> Campaign::run_while(std::function<bool()> goes_on) {
   const auto executor = co_await asio::this_coro::executor;
-  const Duration end = client_->transport().elapsed() + time;
   const auto ended = [this](const std::exception_ptr& escaped) {
     check(escaped == nullptr);
     --running_;
@@ -57,15 +78,15 @@ Task<void> Campaign::run(Duration time) {
   for (const auto& [name, workload] : workloads_)
     for (unsigned client = 0; client < options_.clients; ++client) {
       ++running_;
-      asio::co_spawn(executor, run_client(name, client, end), ended);
+      asio::co_spawn(executor, run_client(name, client, goes_on), ended);
     }
   while (running_ > 0) co_await client_->transport().delay(100ms);
 }
 
-Task<void> Campaign::run_client(std::string name, unsigned client, Duration end) {
+Task<void> Campaign::run_client(std::string name, unsigned client, std::function<bool()> goes_on) {
   Transport& transport = client_->transport();
   const auto think_time = static_cast<std::uint64_t>(options_.think_time.count());
-  while (transport.elapsed() < end) {
+  while (goes_on()) {
     try {
       ++steps_[name].attempted;
       const bool acknowledged = co_await workloads_.at(name)->step(client);
@@ -86,6 +107,7 @@ Task<void> Campaign::recover() {
 }
 
 Task<void> Campaign::verify() {
+  for (const auto& [name, workload] : workloads_) co_await workload->settle();
   for (const auto& [name, workload] : workloads_) co_await workload->verify();
 }
 

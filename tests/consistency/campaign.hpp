@@ -1,9 +1,11 @@
 // Runs workloads against one strong bucket through the REST API, and checks their histories.
 #pragma once
 
+#include "tests/consistency/cluster_facts.hpp"
 #include "tests/consistency/transport.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -17,7 +19,8 @@ class Workload;
 struct CampaignOptions {
   std::string bucket = "strong";  ///< Must not have keys.
   unsigned shards = 4;
-  /// Also "unfenced", the lock workload without fencing, which loses updates.
+  /// Also "leases", "ranges" and "ttl"; and "unfenced", the lock workload without fencing, which
+  /// loses updates.
   std::vector<std::string> workloads{"register", "append", "bank", "cycle", "locks", "watch"};
   unsigned clients = 3;                                  ///< Of each workload.
   Duration think_time = std::chrono::milliseconds(300);  ///< The longest pause between two steps.
@@ -36,10 +39,16 @@ class Campaign {
   Campaign(Transport& transport, CampaignOptions options);
   ~Campaign();
 
+  /// The caller keeps them current.
+  ClusterFacts& facts();
+
   /// Creates the bucket and the initial keys.
   Task<void> prepare();
   /// Starts steps for `time`, and ends when the last has ended.
   Task<void> run(Duration time);
+  Task<void> run_while(std::function<bool()> goes_on);
+  /// For a bucket that was created without it. May overlap run(), and retries during faults.
+  Task<void> turn_watch_on();
   /// Between run() and verify(), if a node was declared lost: forces the recovery of the shards
   /// whose majority needed it. A survivor of two voters has every commit, so only cursors and
   /// leases may end.
@@ -49,9 +58,12 @@ class Campaign {
   const std::vector<std::string>& violations() const;
   /// By the name of the workload.
   const std::map<std::string, StepCount>& steps() const { return steps_; }
+  /// How often each check of the workloads applied, by its name.
+  const std::map<std::string, std::size_t>& checks() const;
 
  private:
-  Task<void> run_client(std::string name, unsigned client, Duration end);
+  RestRequest bucket_request(bool watch) const;
+  Task<void> run_client(std::string name, unsigned client, std::function<bool()> goes_on);
 
   CampaignOptions options_;
   std::unique_ptr<RestClient> client_;

@@ -113,6 +113,11 @@ void RestClient::report(std::string violation) {
                         " ms: " + std::move(violation));
 }
 
+void RestClient::expect(bool holds, const std::string& rule, const std::string& detail) {
+  ++checks_[rule];
+  if (!holds) report("violated \"" + rule + "\": " + detail);
+}
+
 std::vector<std::uint64_t> numbers_in(const std::string& list) {
   std::vector<std::uint64_t> numbers;
   std::istringstream stream(list);

@@ -3,6 +3,7 @@
 
 #include "base/random.hpp"
 #include "runtime/coroutine.hpp"
+#include "tests/consistency/cluster_facts.hpp"
 #include "tests/consistency/transport.hpp"
 
 #include <nlohmann/json.hpp>
@@ -26,6 +27,8 @@ class RestClient {
 
   Transport& transport() { return transport_; }
   Random& random() { return random_; }
+  ClusterFacts& facts() { return facts_; }
+  bool at_level_3() const { return facts_.level == FeatureLevel::three; }
   /// Never returns 0, or the same number twice.
   std::uint64_t unique() { return ++unique_; }
 
@@ -47,7 +50,10 @@ class RestClient {
   /// Whether the response has one of the statuses. Any other below 500 is a violation.
   bool has_status(const RestResponse& response, std::initializer_list<unsigned> statuses);
   void report(std::string violation);
+  /// Counts that the check `rule` applied, and reports it with `detail` unless it `holds`.
+  void expect(bool holds, const std::string& rule, const std::string& detail);
   const std::vector<std::string>& violations() const { return violations_; }
+  const std::map<std::string, std::size_t>& checks() const { return checks_; }
 
   void note_recovery() { recovered_ = true; }
   /// Whether a forced recovery has invalidated the cursors.
@@ -62,7 +68,9 @@ class RestClient {
   std::uint64_t unique_ = 0;
   std::uint64_t position_ = 0;
   bool recovered_ = false;
+  ClusterFacts facts_;
   std::vector<std::string> violations_;
+  std::map<std::string, std::size_t> checks_;
 };
 
 /// The numbers of a list in which each is followed by a comma.
@@ -76,7 +84,8 @@ class Workload {
   virtual Task<void> prepare() { co_return; }
   /// One operation of a client; true if it was acknowledged. Steps of different clients overlap.
   virtual Task<bool> step(unsigned client) = 0;
-  /// Runs after the faults and all steps have ended.
+  /// Runs after the faults and all steps have ended, and before any verify().
+  virtual Task<void> settle() { co_return; }
   virtual Task<void> verify() = 0;
 };
 
@@ -86,5 +95,8 @@ std::unique_ptr<Workload> make_bank_workload(RestClient& client);
 std::unique_ptr<Workload> make_cycle_workload(RestClient& client);
 std::unique_ptr<Workload> make_lock_workload(RestClient& client, bool fenced);
 std::unique_ptr<Workload> make_watch_workload(RestClient& client);
+std::unique_ptr<Workload> make_lease_workload(RestClient& client);
+std::unique_ptr<Workload> make_range_workload(RestClient& client);
+std::unique_ptr<Workload> make_ttl_workload(RestClient& client);
 
 }  // namespace ouro::consistency

@@ -33,6 +33,7 @@ Task<RestResponse> fetch_blocking(std::uint16_t port, RestRequest request) {
   response.status = received->status;
   const std::string_view etag = received->field("ETag");
   if (etag.size() > 2) response.etag = etag.substr(1, etag.size() - 2);
+  response.expires = received->field("Ouro-Expires");
   response.body = std::move(received->body);
   co_return response;
 }

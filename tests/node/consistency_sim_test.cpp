@@ -1,21 +1,27 @@
 // The workloads of tests/consistency on a strong bucket, while nodes crash and pause, disks lose
 // power, networks partition, clocks jump and the topology changes. Some runs begin with an
-// outage (tests/node/outage.hpp), on a bucket of up to 64 shards.
+// outage (tests/node/outage.hpp), on a bucket of up to 64 shards. Some end with a longer fault
+// (tests/node/strong_phases.hpp). Some begin at feature level 2, or without watch.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_STRONG_COUNT=M runs M seeds of each case from there.
 #include "base/hash.hpp"
+#include "cluster/state/view.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/clock_faults.hpp"
+#include "sim/run.hpp"
 #include "tests/consistency/campaign.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/sim_transport.hpp"
+#include "tests/node/strong_phases.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <iterator>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +31,7 @@ namespace {
 using namespace std::chrono_literals;
 using consistency::Campaign;
 using consistency::CampaignOptions;
+using consistency::FeatureLevel;
 using consistency::StepCount;
 
 enum class Topology : bool { fixed, changing };
@@ -63,69 +70,235 @@ std::string shard_status(SimTransport& transport, const std::string& bucket) {
   return status;
 }
 
-Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology, Outages outages) {
-  constexpr Duration fault_time = 20s;
-  const bool changing = topology == Topology::changing;
-  SeededRandom shape(seed);
-  SimClusterOptions options;
-  options.nodes = static_cast<unsigned>(changing ? 3 + shape.below(2) : 1 + shape.below(5));
-  options.loops = 1 + shape.below(3);
-  work.shards = 1U << shape.below(4);
-  work.seed = shape.next();
-  // Each test case has other outages, in other seeds.
-  const std::uint64_t variant = hash64(work.workloads.front(), work.clients);
-  const bool has_outage = (seed + variant) % static_cast<unsigned>(outages) == 0;
-  if (has_outage) work.shards <<= shape.below(4);
-  SimCluster cluster(seed, options);
-  SimTransport transport(cluster);
-  Campaign campaign(transport, work);
-  transport.complete(campaign.prepare());
-  CheckLog log(cluster.clock());
-  Outage outage(cluster, shape.next() ^ variant, log, work.bucket);
-  if (has_outage) outage.run([&](Duration time) { transport.complete(campaign.run(time)); });
-  for (std::uint64_t joiners = changing ? 1 + shape.below(2) : 0; joiners > 0; --joiners)
-    cluster.add();
+/// The choices of a run that are made before it begins.
+struct Scenario {
+  SimClusterOptions cluster;
+  CampaignOptions work;
+  std::uint64_t variant = 0;  ///< Each test case has other outages and phases, in other seeds.
+  bool changing = false;
+  bool has_outage = false;
+  std::optional<StrongPhase> phase;
+  bool begins_at_level_2 = false;
+  bool raises_level = false;
+  bool begins_with_watch = true;
+  bool clock_faults = true;
+  bool begins_steady = false;  ///< The nodes have run long enough to trust their clocks.
 
-  std::vector<sim::WallClock*> clocks;
-  for (const NodeId node : cluster.nodes()) clocks.push_back(&cluster.machine(node).wall());
-  sim::ClockFaults clock_faults(cluster.scheduler(), clocks, shape.next());
-  sim::NemesisOptions trouble;
-  trouble.max_down = changing ? 1 : 1 + shape.below(options.nodes);
-  trouble.trouble_most = 5s;
-  sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
-                       shape.next(), trouble);
-  Operator person(cluster, shape.next());
-  if (changing) person.start(fault_time, nemesis);
-  transport.complete(campaign.run(fault_time));
-  nemesis.heal();
-  clock_faults.heal();
-  outage.finish();
-  const auto settle = [&] {
-    return cluster.wait(200s, [&] { return is_settled(cluster, person); });
-  };
-  bool settled = settle();
-  if (person.deeds().lost > 0) {
-    // A change waits for a shard that lost its majority before it could report its new voters.
-    transport.complete(campaign.recover());
-    settled = settle();
+  bool runs(const char* workload) const {
+    return std::ranges::find(work.workloads, workload) != work.workloads.end();
   }
-  transport.complete(campaign.verify());
+};
 
-  Findings findings{campaign.violations(), outage.faults(), campaign.steps(), log.counts()};
-  std::ranges::copy(log.violations(), std::back_inserter(findings.violations));
-  std::ranges::copy(nemesis.log(), std::back_inserter(findings.faults));
-  if (!settled) findings.violations.emplace_back("a topology change did not end");
-  if (!findings.violations.empty()) findings.faults.push_back(shard_status(transport, work.bucket));
-  findings.faults.push_back(std::to_string(options.nodes) + " founders, " +
-                            std::to_string(options.loops) + " loops, " +
-                            std::to_string(work.shards) + " shards");
-  return findings;
+std::optional<StrongPhase> draw_phase(const Scenario& scenario, Random& random) {
+  if (scenario.runs("ttl") && random.one_in(2)) return StrongPhase::blackout;
+  if (scenario.runs("leases") && scenario.cluster.nodes >= 4 && scenario.work.shards > 1)
+    return StrongPhase::shard_outage;
+  // These workloads run fewer seeds by default.
+  const bool often = scenario.runs("leases") || scenario.runs("ranges") || scenario.runs("ttl");
+  const std::uint64_t choice = random.below(often ? 24 : 48);
+  if (choice < 2) return StrongPhase::rolling_restart;
+  if (choice < 4) return StrongPhase::full_disks;
+  return choice == 4 ? std::optional(StrongPhase::blackout) : std::nullopt;
 }
 
-void run_seeds(const CampaignOptions& work, Topology topology, Outages outages = Outages::rarely) {
+Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Outages outages) {
+  CampaignOptions& work = scenario.work;
+  scenario.cluster.nodes =
+      static_cast<unsigned>(scenario.changing ? 3 + shape.below(2) : 1 + shape.below(5));
+  scenario.cluster.loops = 1 + shape.below(3);
+  work.shards = 1U << shape.below(4);
+  work.seed = shape.next();
+  scenario.variant = hash64(work.workloads.front(), work.clients);
+  scenario.has_outage = (seed + scenario.variant) % static_cast<unsigned>(outages) == 0;
+  if (scenario.has_outage) work.shards <<= shape.below(4);
+
+  SeededRandom random(work.seed ^ scenario.variant);
+  // More at once would make each run slower without testing anything further.
+  while (scenario.changing && work.workloads.size() > 5)
+    work.workloads.erase(work.workloads.begin() +
+                         static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
+  scenario.begins_at_level_2 = random.one_in(5);
+  if (!scenario.changing && !scenario.has_outage) {
+    scenario.phase = draw_phase(scenario, random);
+    scenario.raises_level = scenario.begins_at_level_2 && !random.one_in(3);
+    const bool reaches_level_3 = !scenario.begins_at_level_2 || scenario.raises_level;
+    scenario.begins_with_watch = !(reaches_level_3 && scenario.runs("watch") && random.one_in(3));
+  }
+  if (scenario.runs("ttl")) {
+    // A shard takes the wall clock on trust when it first sees level 3.
+    scenario.clock_faults = !scenario.raises_level && random.one_in(2);
+    scenario.begins_steady = random.one_in(5);
+  }
+  scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
+  if (scenario.phase == StrongPhase::full_disks)
+    scenario.cluster.configure = configure_for_full_disks;
+  return scenario;
+}
+
+/// Until every founder has seen it.
+Task<void> raise_level(SimCluster& cluster, std::uint32_t level) {
+  std::set<NodeId> behind(cluster.nodes().begin(), cluster.nodes().end());
+  for (std::size_t turn = 0; !behind.empty(); ++turn) {
+    if (const std::vector<NodeId> serving = cluster.serving(); !serving.empty()) {
+      cluster::CommandBody body = cluster::SetFeatureLevel{level};
+      static_cast<void>(
+          co_await cluster.ask_to_carry_out(serving[turn % serving.size()], std::move(body), 1s));
+    }
+    co_await sleep_until(cluster.clock(), cluster.clock().now() + 200ms);
+    for (const NodeId node : cluster.serving())
+      if (cluster.node(node).metadata().view()->feature_level() >= level) behind.erase(node);
+  }
+}
+
+/// What an administrator changes while the faults go on.
+Task<bool> reconfigure(SimCluster& cluster, Campaign& campaign, const Scenario& scenario) {
+  co_await sleep_until(cluster.clock(), cluster.clock().now() + 1ms * (scenario.work.seed % 8000));
+  if (scenario.raises_level) {
+    campaign.facts().level = FeatureLevel::rising;
+    co_await raise_level(cluster, 3);
+    campaign.facts().level = FeatureLevel::three;
+  }
+  if (!scenario.begins_with_watch) co_await campaign.turn_watch_on();
+  co_return true;
+}
+
+/// One run of a scenario.
+class Simulation {
+ public:
+  Simulation(std::uint64_t seed, Scenario scenario, Random& shape)
+      : scenario_(std::move(scenario)),
+        shape_(shape),
+        cluster_(seed, scenario_.cluster),
+        campaign_(transport_, scenario_.work) {}
+
+  Findings run() {
+    prepare();
+    Outage outage(cluster_, shape_.next() ^ scenario_.variant, log_, scenario_.work.bucket);
+    if (scenario_.has_outage)
+      outage.run([this](Duration time) { transport_.complete(campaign_.run(time)); });
+    faults_ = outage.faults();
+    for (std::uint64_t joiners = scenario_.changing ? 1 + shape_.below(2) : 0; joiners > 0;
+         --joiners)
+      cluster_.add();
+    inject_faults();
+    outage.finish();
+    const auto settle = [this] {
+      return cluster_.wait(200s, [this] { return is_settled(cluster_, *operator_); });
+    };
+    bool settled = settle();
+    if (operator_->deeds().lost > 0) {
+      // A change waits for a shard that lost its majority before it could report its new voters.
+      transport_.complete(campaign_.recover());
+      settled = settle();
+    }
+    if (!settled) log_.report("a topology change ends", "it did not");
+    transport_.complete(campaign_.verify());
+    return findings();
+  }
+
+ private:
+  void prepare() {
+    consistency::ClusterFacts& facts = campaign_.facts();
+    facts.created_with_watch = scenario_.begins_with_watch;
+    facts.wall_origin = cluster_.clock().wall() - transport_.elapsed() / 1us;
+    facts.clocks_were_right = [this] { return !clock_faults_ || clock_faults_->log().empty(); };
+    if (scenario_.begins_at_level_2) {
+      facts.level = FeatureLevel::two;
+      transport_.complete(raise_level(cluster_, 2));
+    }
+    if (scenario_.begins_steady) cluster_.scheduler().run_for(130s);
+    transport_.complete(campaign_.prepare());
+  }
+
+  void inject_faults() {
+    constexpr Duration fault_time = 20s;
+    std::vector<sim::WallClock*> clocks;
+    for (const NodeId node : cluster_.nodes()) clocks.push_back(&cluster_.machine(node).wall());
+    clock_faults_.emplace(cluster_.scheduler(), clocks, shape_.next());
+    if (!scenario_.clock_faults) clock_faults_->heal();
+    sim::NemesisOptions trouble;
+    trouble.max_down = scenario_.changing ? 1 : 1 + shape_.below(scenario_.cluster.nodes);
+    trouble.trouble_most = 5s;
+    // These errors last, and may then expire keys.
+    if (scenario_.runs("ttl")) trouble.never = {sim::Trouble::clock};
+    nemesis_.emplace(cluster_.scheduler(), cluster_.network(), cluster_, cluster_.nodes(),
+                     shape_.next(), trouble);
+    operator_.emplace(cluster_, shape_.next());
+    if (scenario_.changing) operator_->start(fault_time, *nemesis_);
+    const auto reconfigured =
+        sim::start(cluster_.scheduler(), sim::outside, reconfigure(cluster_, campaign_, scenario_));
+    transport_.complete(campaign_.run(fault_time));
+    nemesis_->heal();
+    std::ranges::copy(nemesis_->log(), std::back_inserter(faults_));
+    check(cluster_.wait(5min, [&] { return reconfigured->has_value(); }));
+    if (scenario_.phase) run_phase(*scenario_.phase);
+    clock_faults_->heal();
+    std::ranges::copy(clock_faults_->log(), std::back_inserter(faults_));
+  }
+
+  void run_phase(StrongPhase phase) {
+    const CampaignOptions& work = scenario_.work;
+    campaign_.facts().disks_were_full = phase == StrongPhase::full_disks;
+    bool lasts = true;
+    const auto load = [](Task<void> steps) -> Task<bool> {
+      co_await std::move(steps);
+      co_return true;
+    };
+    const auto ended = sim::start(cluster_.scheduler(), sim::outside,
+                                  load(campaign_.run_while([&lasts] { return lasts; })));
+    const bool at_level_3 = campaign_.facts().level == FeatureLevel::three;
+    const StrongPhaseParts parts{cluster_,    log_,       work.bucket,
+                                 work.shards, at_level_3, shape_.next()};
+    std::ranges::copy(run_strong_phase(phase, parts), std::back_inserter(faults_));
+    lasts = false;
+    check(cluster_.wait(5min, [&] { return ended->has_value(); }));
+  }
+
+  Findings findings() {
+    Findings found{campaign_.violations(), faults_, campaign_.steps(), log_.counts()};
+    found.checks += CheckCounts{campaign_.checks()};
+    std::ranges::copy(log_.violations(), std::back_inserter(found.violations));
+    if (!found.violations.empty())
+      found.faults.push_back(shard_status(transport_, scenario_.work.bucket));
+    found.faults.push_back(std::to_string(scenario_.cluster.nodes) + " founders, " +
+                           std::to_string(scenario_.cluster.loops) + " loops, " +
+                           std::to_string(scenario_.work.shards) + " shards" +
+                           (scenario_.begins_at_level_2 ? ", level 2" : "") +
+                           (scenario_.raises_level ? " and then 3" : ""));
+    return found;
+  }
+
+  const Scenario scenario_;
+  Random& shape_;
+  SimCluster cluster_;
+  SimTransport transport_{cluster_};
+  Campaign campaign_;
+  CheckLog log_{cluster_.clock()};
+  std::optional<sim::ClockFaults> clock_faults_;
+  std::optional<sim::Nemesis> nemesis_;
+  std::optional<Operator> operator_;
+  std::vector<std::string> faults_;
+};
+
+Findings simulate(std::uint64_t seed, CampaignOptions work, Topology topology, Outages outages) {
+  SeededRandom shape(seed);
+  Scenario scenario;
+  scenario.work = std::move(work);
+  scenario.changing = topology == Topology::changing;
+  return Simulation(seed, draw_scenario(seed, shape, std::move(scenario), outages), shape).run();
+}
+
+/// The run of a test case if no variable is set.
+struct DefaultRun {
+  std::uint64_t seeds = 25;
+  std::vector<std::string> checks{};  ///< Each must apply in one of these seeds.
+};
+
+void run_seeds(const CampaignOptions& work, Topology topology, Outages outages = Outages::rarely,
+               const DefaultRun& usual = {}) {
   const bool replay = std::getenv("OURO_SIM_SEED") != nullptr;
   const std::uint64_t first = setting("OURO_SIM_SEED", 1);
-  const std::uint64_t count = setting("OURO_STRONG_COUNT", replay ? 1 : 25);
+  const std::uint64_t count = setting("OURO_STRONG_COUNT", replay ? 1 : usual.seeds);
   std::map<std::string, StepCount> steps;
   CheckCounts checks;
   std::size_t failed = 0;
@@ -145,6 +318,7 @@ void run_seeds(const CampaignOptions& work, Topology topology, Outages outages =
     if (!findings.violations.empty()) ++failed;
   }
   if (replay) std::cout << checks.summary();
+  if (first == 1 && count >= usual.seeds && failed == 0) CHECK(checks.missing(usual.checks) == "");
   if (count < 25 * static_cast<unsigned>(outages)) return;
   const std::string shortcomings = Outage::shortcomings(checks, true);
   INFO(shortcomings);
@@ -157,11 +331,11 @@ void run_seeds(const CampaignOptions& work, Topology topology, Outages outages =
   }
 }
 
-void run_alone(const char* workload) {
+void run_alone(const char* workload, const DefaultRun& usual = {}) {
   CampaignOptions work;
   work.workloads = {workload};
   work.clients = 5;
-  run_seeds(work, Topology::fixed);
+  run_seeds(work, Topology::fixed, Outages::rarely, usual);
 }
 
 TEST_CASE("strong registers are linearizable under faults", "[strong-sim][S-51]") {
@@ -185,12 +359,38 @@ TEST_CASE("fenced lock holders lose no update under faults", "[strong-sim][S-62]
 }
 
 TEST_CASE("watchers of a strong bucket see each change once under faults", "[strong-sim][S-65]") {
-  run_alone("watch");
+  run_alone(
+      "watch",
+      {25, {"an event has the value of its ETag", "a watch that was turned on misses no change"}});
+}
+
+TEST_CASE("a lease ends as one event under faults", "[strong-sim][S-67]") {
+  std::vector<std::string> required{"a lease and its keys last one TTL from a renewal",
+                                    "the keys of ended leases get delete events",
+                                    "a lease ends in the other shards while one is unavailable"};
+  for (const std::string reader : {"GET", "create", "transaction", "range", "page", "snapshot"})
+    required.push_back("no " + reader + " shows a key of an ended lease");
+  run_alone("leases", {10, required});
+}
+
+TEST_CASE("transactions over ranges meet no phantoms under faults", "[strong-sim][S-68]") {
+  run_alone("ranges", {10,
+                       {"a range admits no phantom", "the ETag of a range names its keys",
+                        "a range omits no key", "a range delete counts its keys"}});
+}
+
+TEST_CASE("keys expire on time and for good under faults", "[strong-sim][S-69]") {
+  run_alone("ttl",
+            {10,
+             {"an expiry is final", "no key is served after its expiry", "no key expires early",
+              "Ouro-Expires states the expiry", "an expiry is unconfirmed only at level 3",
+              "a lease survives an outage of its shard"}});
 }
 
 TEST_CASE("strong buckets keep every guarantee through topology changes",
           "[strong-sim][strong-mixed]") {
   CampaignOptions work;
+  work.workloads.insert(work.workloads.end(), {"leases", "ranges", "ttl"});
   work.clients = 2;
   run_seeds(work, Topology::changing);
 }

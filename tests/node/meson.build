@@ -12,7 +12,7 @@ sim_cluster = declare_dependency(
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(
   link_with: static_library('sim_clients', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
-    'sequential_clients.cpp', 'sim_transport.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
+    'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
     dependencies: [sim_cluster, json],
     override_options: ['optimization=0'] + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)

@@ -26,8 +26,10 @@ Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent
   RestResponse received;
   received.status = response.status;
   received.body = response.body.view();
-  for (const auto& [name, value] : response.fields)
+  for (const auto& [name, value] : response.fields) {
     if (name == "ETag") received.etag = value.substr(1, value.size() - 2);
+    if (name == "Ouro-Expires") received.expires = value;
+  }
   inbox->send(std::move(received));
 }
 

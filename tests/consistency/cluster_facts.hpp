@@ -1,0 +1,28 @@
+// What the workloads must know of a cluster, to tell which rules hold in it.
+#pragma once
+
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <functional>
+
+namespace ouro::consistency {
+
+enum class FeatureLevel : std::uint8_t {
+  two,
+  rising,  ///< Each node is at level 2 or 3.
+  three,
+};
+
+struct ClusterFacts {
+  FeatureLevel level = FeatureLevel::three;
+  bool created_with_watch = true;
+  /// A disk has been full, which deletes the values of events.
+  bool disks_were_full = false;
+  /// The true wall time at which Transport::elapsed() was 0.
+  WallTime wall_origin = 0;
+  /// Whether every wall clock has shown the true time so far.
+  std::function<bool()> clocks_were_right = [] { return false; };
+};
+
+}  // namespace ouro::consistency

@@ -1,0 +1,36 @@
+// Longer faults of a cluster with a strong bucket, and what must hold during each.
+#pragma once
+
+#include "tests/node/check_log.hpp"
+#include "tests/node/sim_transport.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+enum class StrongPhase : std::uint8_t {
+  blackout,         ///< All nodes, or all but one, are down for longer than a lease's TTL.
+  shard_outage,     ///< A shard other than 0 loses its majority, and shard 0 keeps it.
+  rolling_restart,  ///< Each node restarts once the one before it is ready.
+  full_disks,       ///< Any of the disks are full. Needs configure_for_full_disks().
+};
+
+/// Gives the engine a reserve that is larger than what a host lets its followers use.
+void configure_for_full_disks(NodeId machine, NodeConfig& config);
+
+struct StrongPhaseParts {
+  SimCluster& cluster;
+  CheckLog& log;
+  std::string bucket;  ///< The phases use its keys below "probe/".
+  unsigned shards = 1;
+  bool at_level_3 = true;
+  std::uint64_t seed = 1;
+};
+
+/// Runs the simulation through one phase, and leaves all nodes running. Requires a fixed topology
+/// and no other fault, except of wall clocks. Returns what it did, a line each.
+std::vector<std::string> run_strong_phase(StrongPhase phase, const StrongPhaseParts& parts);
+
+}  // namespace ouro::node

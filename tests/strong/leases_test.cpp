@@ -222,6 +222,26 @@ TEST_CASE("once a lease has ended no request sees its keys, although their rows 
   CHECK(events.groups[0].events[0].etag == 0);
 }
 
+TEST_CASE("the rows of an ended lease do not cost another key its value", "[lease_values]") {
+  FakeBucket bucket(2);
+  const Revision lease = grant(bucket, 1);
+  std::vector<std::string> keys{bucket.key_in(1, 0), bucket.key_in(1, 1), bucket.key_in(1, 2)};
+  std::ranges::sort(keys);
+  Txn all;
+  for (const std::string& key : keys) {
+    Txn put = key == keys.back() ? txn_of({put_op(key, "kept")}) : leased_put(key, lease);
+    if (put.then[0].lease) put.then[0].value = SharedBytes(std::string(strong_value_size_max, 'x'));
+    REQUIRE(state_of(bucket.start(put)) == "ok");
+    all.then.push_back(get_op(key));
+  }
+  bucket.delays = delays_collection;
+  bucket.advance(1100ms);
+  CHECK(got<Failure>(bucket.start(all)).code == FailureCode::txn_too_large);
+  bucket.delays = nullptr;
+  bucket.advance(3s);
+  CHECK(bytes_of(got<TxnResult>(bucket.start(all)).results.at(2)) == "kept");
+}
+
 TEST_CASE("a key stays held while its lease is looked up", "[lease_while_held]") {
   FakeBucket bucket(2);
   const std::string key = bucket.key_in(1), plain = bucket.key_in(1, 1);

@@ -154,7 +154,11 @@ class TxnRun {
     const auto [slot, added] = slots_.try_emplace(key, Slot{part, &state.row});
     if (!added || environment_.ended.contains(state.row.lease)) return;
     slot->second.row = state.row;
-    if (with_value) read_size_ += state.size;
+    if (!with_value) return;
+    read_size_ += state.size;
+    // The shard counts the rows of ended leases too, and omits the values beyond the limit.
+    if (state.row.value.size() + state.row.meta.size() < state.size)
+      read_size_ += txn_read_size_max;
   }
 
   /// Visits the keys that exist in the range, in order.

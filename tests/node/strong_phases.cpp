@@ -1,5 +1,6 @@
 #include "tests/node/strong_phases.hpp"
 
+#include "base/check.hpp"
 #include "cluster/state/view.hpp"
 #include "sim/run.hpp"
 #include "strong/model/plan.hpp"
@@ -211,8 +212,31 @@ class StrongPhaseRun {
     for (const NodeId one : cluster_.nodes())
       for (const NodeId other : cluster_.nodes())
         if (one < other) cluster_.network().set_round_trip(one, other, round_trip);
+    bool restarting = true;
+    const auto pause =
+        sim::start(cluster_.scheduler(), sim::outside, longest_write(probe_keys(), restarting));
     for (const NodeId node : cluster_.nodes()) restart(node);
+    restarting = false;
+    check(cluster_.wait(2min, [&pause] { return pause->has_value(); }));
+    // Of fewer nodes, a shard needs every one.
+    if (cluster_.nodes().size() >= 3)
+      expect(**pause < 5s, "a rolling restart does not stop writes",
+             "a write took " + std::to_string(**pause / 1ms) + " ms");
     cluster_.network().heal();
+  }
+
+  /// Writes the keys in turn, each until it succeeds.
+  Task<Duration> longest_write(std::vector<std::string> keys, const bool& goes_on) {
+    Duration longest{};
+    for (std::size_t turn = 0; goes_on; ++turn) {
+      const Duration began = transport_.elapsed();
+      Request put = request("PUT", "kv", "/" + keys[turn % keys.size()], "x");
+      put.timeout = 2s;  // a node that stops does not respond
+      co_await retry(std::move(put), 1min);
+      longest = std::max(longest, transport_.elapsed() - began);
+      co_await transport_.delay(100ms);
+    }
+    co_return longest;
   }
 
   void restart(NodeId node) {
@@ -225,6 +249,9 @@ class StrongPhaseRun {
   }
 
   void full_disks() {
+    const std::vector<std::string> keys = probe_keys();
+    for (const std::string& key : keys) demand(request("PUT", "kv", "/" + key, "x"));
+    const std::string lease = grant(600);
     const std::vector<NodeId>& nodes = cluster_.nodes();
     const std::uint64_t subset = 1 + random_.below((std::uint64_t{1} << nodes.size()) - 1);
     for (std::size_t index = 0; index < nodes.size(); ++index)
@@ -236,6 +263,10 @@ class StrongPhaseRun {
     while (written < 12 && ask(large, 1s).status / 100 == 2) ++written;
     note(std::to_string(written) + " large values were written");
     pass(2s);
+    expect(ask(request("PUT", "leases", "/" + lease), 8s), {200}, "full disks allow renewals");
+    for (const std::string& key : keys)
+      expect(ask(request("DELETE", "kv", "/" + key), 8s), {204, 404}, "full disks allow deletes");
+    expect(ask(request("GET", "kv", "?prefix=probe/"), 8s), {200}, "full disks allow scans");
     for (const NodeId node : nodes) cluster_.machine(node).disk().set_capacity(UINT64_MAX);
     note("all disks have room");
     pass(2s);

@@ -32,7 +32,8 @@ Task<void> follow(Service& service, Clock& clock, std::shared_ptr<Watcher> watch
   while (!watcher->stopped) {
     if (!feed) {
       Target target{"s", clock.now() + 5s};
-      auto opened = co_await service.watch(std::move(target), watcher->prefix, watcher->cursor);
+      Watch watch{watcher->prefix, watcher->cursor};
+      auto opened = co_await service.watch(std::move(target), std::move(watch));
       if (!opened) watcher->failure = opened.error();
       if (!opened) co_return;
       feed = std::move(*opened);
@@ -199,7 +200,7 @@ TEST_CASE("the shortest long poll sees the write before it") {
       const auto now = [&world] { return world.loop(0).clock().now(); };
       const auto feed =
           sim::start(stage.sim.scheduler(), world.life(),
-                     stage.sim.node(n1).strong(0).watch({"s", now() + 5s}, "a", cursor));
+                     stage.sim.node(n1).strong(0).watch({"s", now() + 5s}, {"a", cursor}));
       REQUIRE(stage.sim.scheduler().run_until([&feed] { return feed->has_value(); }, 10s));
       REQUIRE(feed->value().has_value());
       Feed& opened = **feed->value();

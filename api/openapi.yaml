@@ -804,7 +804,7 @@ paths:
   /v1/hints/resume:
     post: { operationId: resume_hints, tags: [repair], summary: Resume hint delivery, requestBody: *target, responses: *open }
   /v1/hints/sync:
-    post: { operationId: sync_hints, tags: [repair], summary: "Wait until a node has every write that the other members have now; 504 lists what is missing", requestBody: *target, responses: *open }
+    post: { operationId: sync_hints, tags: [repair], summary: "Wait until a node has every write that the other members have now, also in strong buckets; 504 lists what is missing", requestBody: *target, responses: *open }
   /v1/anti-entropy:
     get: { operationId: get_anti_entropy, tags: [repair], summary: Get the differences between replicas, parameters: [{ $ref: "#/components/parameters/node" }, { name: arcs, in: query, schema: { const: all } }], responses: *nodes }
   /v1/anti-entropy/pause:
@@ -877,7 +877,7 @@ paths:
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/transfers/incoming:
-    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs that each node is receiving, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs and shards that each node is receiving, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/log:
     get:
       operationId: get_log
@@ -1472,6 +1472,19 @@ components:
         learners: { $ref: "#/components/schemas/Names" }
         bytes: { type: [integer, "null"] }
         prepared: { type: [integer, "null"], description: Transactions that hold keys here and await their decision. }
+        lagging: { $ref: "#/components/schemas/Names", description: "The voters that are down or behind the leader, in any state." }
+    ShardMoves:
+      description: Shards of strong buckets whose voters change.
+      type: array
+      items:
+        type: object
+        required: [bucket, shard, to, from, bytes]
+        properties:
+          bucket: { type: string }
+          shard: { $ref: "#/components/schemas/Count" }
+          to: { $ref: "#/components/schemas/Names" }
+          from: { $ref: "#/components/schemas/Names" }
+          bytes: { type: [integer, "null"], description: "The shard's size, if it is known. Null in GET /v1/cluster." }
     Batch:
       type: object
       required: [ops]
@@ -1591,6 +1604,7 @@ components:
         self: { type: string }
         members: { type: array, items: { type: object, additionalProperties: true, required: [id, name, http, peer, zone, weight, status, reachable, liveness] } }
         metadata: { type: object, additionalProperties: true, required: [leader, role, term, voters, learners] }
+        shard_moves: { $ref: "#/components/schemas/ShardMoves" }
         staged: { type: array }
         change: { type: [object, "null"], additionalProperties: true }
     Stage:
@@ -1608,7 +1622,7 @@ components:
       type: object
       required: [hash, epoch, actions, arcs, warnings]
       additionalProperties: true
-      properties: { hash: { $ref: "#/components/schemas/Hex16" }, epoch: { $ref: "#/components/schemas/Count" }, warnings: { type: array }, binding: { type: string, enum: [none, weights, zones, coarse], description: "Why loads do not follow the weights. weights: a node already has a replica of every arc. zones: replicas must be spread across zones. coarse: there are too few arcs for the number of nodes (see POST /v1/cluster/double)." } }
+      properties: { hash: { $ref: "#/components/schemas/Hex16" }, epoch: { $ref: "#/components/schemas/Count" }, warnings: { type: array }, shard_moves: { $ref: "#/components/schemas/ShardMoves" }, binding: { type: string, enum: [none, weights, zones, coarse], description: "Why loads do not follow the weights. weights: a node already has a replica of every arc. zones: replicas must be spread across zones. coarse: there are too few arcs for the number of nodes (see POST /v1/cluster/double)." } }
     Applied:
       type: object
       required: [epoch, changed, what]

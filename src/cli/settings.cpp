@@ -253,7 +253,7 @@ constexpr std::array table{
          .kind = Kind::number,
          .least = 0,
          .most = 1 << 12,
-         .help = "Rate limit in MiB/s for incoming arc transfers, per event loop; 0 for no limit.",
+         .help = "Rate limit in MiB/s for arc and shard transfers, per event loop; 0 for no limit.",
          .live = true}),
     plain<&Config::background_priority>(
         {.name = "background_priority",

@@ -38,6 +38,7 @@ cluster_units = {
     'planning/topology_plan.cpp',
     'planning/transfer_time.cpp',
     'planning/voters.cpp',
+    'planning/shard_moves.cpp',
     'planning/what_if.cpp',
     'state/command_codec.cpp',
     'state/commands.cpp',

@@ -4,6 +4,7 @@
 #include "api/admin/repair_json.hpp"
 #include "api/monitoring/documents/arcs_json.hpp"
 #include "api/monitoring/documents/log_json.hpp"
+#include "node/strong/strong_loops.hpp"
 #include "runtime/reply.hpp"
 
 #include <string>
@@ -19,7 +20,7 @@ Task<std::string> log_document(api::DocumentRequest request) {
 
 Task<std::string> incoming_document(DataDocumentSources from) {
   const std::vector<cluster::IncomingArc> incoming = co_await from.administration.incoming();
-  co_return api::incoming_json(*from.administration.state(), incoming);
+  co_return api::incoming_json(*from.administration.state(), incoming, from.shards.report());
 }
 
 Task<std::string> arcs_document(DataDocumentSources from) {

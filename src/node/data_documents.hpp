@@ -9,6 +9,8 @@
 
 namespace ouro::node {
 
+class StrongLoops;
+
 /// All references outlive the documents.
 struct DataDocumentSources {
   Loop& control_loop;
@@ -16,6 +18,7 @@ struct DataDocumentSources {
   cluster::Administration& administration;
   kv::RepairDesk& repair;
   kv::ArcSurvey& arcs;
+  const StrongLoops& shards;
 };
 
 /// Serves "anti-entropy", "incoming", "arcs", "sightings" and "log".

@@ -30,6 +30,7 @@ node_units = {
     'bootstrap/prober.cpp',
     'strong/disk_trust.cpp',
     'strong/shard_faults.cpp',
+    'strong/startup_wait.cpp',
     'strong/strong_database.cpp',
     'strong/strong_loops.cpp',
     'strong/strong_supervisor.cpp',

@@ -311,8 +311,8 @@ class Node::Impl {
 
   /// Those that tell of the whole node.
   void provide_documents(api::NodeDocuments& documents) {
-    provide_data_documents(documents,
-                           {world_.control(), *control_, *administration_, *repair_, *arcs_});
+    provide_data_documents(documents, {world_.control(), *control_, *administration_, *repair_,
+                                       *arcs_, strong_->loops()});
     documents.provide("config", [this](const api::DocumentRequest&) { return tell_settings(); });
     if (config_.reload)
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });

@@ -30,6 +30,7 @@ api::NodeFault behind_fault(const SelfSigns& signs) {
 
 std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant now) {
   starting_ = starting_ && signs.catching_up && now - started_ < catch_up_max;
+  awaits_shards_ = std::ranges::any_of(signs.shard_faults, &api::NodeFault::blocks_serving);
   if (std::exchange(epoch_, signs.epoch) != signs.epoch || signs.peer_epoch <= signs.epoch)
     applied_at_ = now;
   forgot_since_ = signs.forgot ? forgot_since_.value_or(now) : std::optional<Instant>();

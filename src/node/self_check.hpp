@@ -43,11 +43,12 @@ class FaultDetector {
 
   std::vector<api::NodeFault> look(const SelfSigns& signs, Instant now);
   /// Whether the node has not been ready yet because it catches up.
-  bool starting() const { return starting_; }
+  bool starting() const { return starting_ || awaits_shards_; }
 
  private:
   Instant started_;
   bool starting_ = true;
+  bool awaits_shards_ = false;
   Epoch epoch_ = 0;
   Instant applied_at_;  // when the node last had the newest epoch, or applied one
   std::optional<Instant> forgot_since_;

@@ -154,6 +154,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
       return tell_used_buckets(request.parameter("cursor"));
     });
   }
+  parts_.strong->set_governor(index, governor);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   dispatcher = std::make_unique<Dispatcher>(Dispatcher::Parts{with, *store, *many, *transfer_homes,
                                                               *refill_door, documents,

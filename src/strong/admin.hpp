@@ -9,8 +9,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
+#include <stop_token>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::strong {
@@ -26,6 +29,35 @@ struct ShardStatus {
   std::vector<NodeId> learners{};
   std::optional<std::uint64_t> bytes{};  ///< An estimate of the size of its rows.
   std::optional<std::uint64_t> prepared{};
+  std::vector<NodeId> lagging{};  ///< The voters that do not respond, or are behind the leader.
+};
+
+/// The end of a replica's log. Of two positions, the greater has all that was committed at the
+/// lesser.
+struct LogPosition {
+  cluster::Era group = 0;
+  std::uint64_t term = 0;
+  std::uint64_t index = 0;
+
+  auto operator<=>(const LogPosition&) const = default;
+};
+
+/// The state of a wait for one node's replicas. Admin::find_lag() updates it.
+struct CatchUp {
+  struct Shard {
+    std::optional<LogPosition> goal{};  ///< The leader's, when one was first seen.
+    std::optional<Instant> leaderless_since{};
+    bool done = false;
+  };
+  NodeId node{};
+  std::map<std::pair<cluster::Era, unsigned>, Shard> shards{};  ///< By first era and number.
+};
+
+/// A replica that has not caught up.
+struct ShardLag {
+  std::string bucket{};
+  unsigned shard = 0;
+  std::optional<Duration> leaderless{};  ///< For how long no leader has responded.
 };
 
 /// What every operation needs.
@@ -54,8 +86,13 @@ class Admin {
   /// Succeeds once every shard is sealed and the name is an ordinary one again. After the error
   /// timeout the drop continues. Error not_found: no such strong bucket.
   virtual Task<Status> drop(AdminRequest request) = 0;
-  /// Asks the replicas, for two seconds at most. Error not_found: no such strong bucket.
+  /// Asks the replicas, for 2.5 seconds at most. Error not_found: no such strong bucket.
   virtual Task<Result<std::vector<ShardStatus>>> status(AdminRequest request) = 0;
+  /// Surveys the shards that want `wait.node` as a voter, and returns those in which it does not
+  /// vote yet or lacks entries that the leader had at the first survey. Call it until none is left.
+  /// After the deadline or a stop request it asks no further, and returns the rest as lagging.
+  virtual Task<std::vector<ShardLag>> find_lag(CatchUp& wait, Instant deadline,
+                                               std::stop_token stop) = 0;
   /// Forces every shard that has lost its majority for good into a new group, and returns them.
   /// Errors: denied (no shard qualifies, or a replica is neither reachable nor declared lost),
   /// not_found.

@@ -1,7 +1,11 @@
 // What a node knows about its own shard replicas, for metrics and `ouro doctor`.
 #pragma once
 
+#include "base/node_id.hpp"
+#include "runtime/clock.hpp"
+
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +18,13 @@ namespace ouro::strong {
 /// Larger shards take long to move and to repair.
 constexpr std::uint64_t shard_bytes_warning = std::uint64_t{4} << 30;
 
+/// A snapshot on its way to a replica.
+struct StreamProgress {
+  NodeId from{};
+  std::uint64_t bytes = 0;
+  Duration elapsed{};
+};
+
 struct ReplicaReport {
   std::string bucket{};
   unsigned shard = 0;
@@ -25,6 +36,8 @@ struct ReplicaReport {
   std::uint64_t bytes = 0;
   std::uint64_t prepared = 0;
   std::string problem{};  ///< Why it has stopped or cannot start; empty if it runs.
+  std::vector<std::string> missing_names{};  ///< Of the missing voters.
+  std::optional<StreamProgress> incoming{};
 };
 
 /// Counted since the process started.
@@ -34,6 +47,7 @@ struct HostCounters {
   std::uint64_t requests = 0;  ///< Served as a leader.
   std::uint64_t snapshots_sent = 0;
   std::uint64_t snapshots_received = 0;
+  std::uint64_t snapshot_bytes_received = 0;
 };
 
 struct Report {

@@ -71,4 +71,33 @@ TEST_CASE("of two replicas that claim to lead, the status names the one of the l
   CHECK(status.state == ShardState::ok);
 }
 
+TEST_CASE("a voter that reaches its leader's position a moment later does not lag") {
+  Scene scene, later;
+  scene.answers(a, 10).serves = true;
+  scene.answers(b, 9);
+  scene.answers(c, 8);
+  later.answers(b, 10);
+  later.answers(c, 9);
+  CHECK(shard_status(scene.bucket, 0, scene.census, later.census).lagging == std::vector{c});
+}
+
+TEST_CASE("a replica has caught up once it votes and has what its leader had at first") {
+  Scene scene;
+  scene.bucket.phase = cluster::StrongPhase::active;
+  scene.answers(a, 10).serves = true;
+  scene.answers(b, 5);
+  CatchUp wait{b};
+  const auto lags = [&] {
+    follow_catch_up(wait, scene.bucket, scene.census, Instant());
+    return !awaited_shards(wait, scene.bucket).empty();
+  };
+  CHECK(lags());
+  scene.census[a][0].last = 20;
+  scene.census[b][0].last = 10;
+  scene.census[a][0].configuration = {{a, c}, {}, {b}};
+  CHECK(lags());
+  scene.census[a][0].configuration = {{a, b, c}, {}, {}};
+  CHECK_FALSE(lags());
+}
+
 }  // namespace ouro::strong::census_test

@@ -9,6 +9,7 @@ suites += {'shards': [
     'lifecycle_test.cpp',
     'faults_test.cpp',
     'moves_test.cpp',
+    'operations_test.cpp',
     'waiters_test.cpp',
     'watches_test.cpp',
-  ), [sim_cluster, strong]]}
+  ), [sim_cluster, strong, json]]}

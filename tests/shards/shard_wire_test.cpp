@@ -29,6 +29,18 @@ TEST_CASE("a bundle gives each packet its own entries back") {
   CHECK(read->packets[1].packet.entries.at(0).data.view() == "rows of 63");
 }
 
+TEST_CASE("a bundle carries a full disk, and advice for single packets") {
+  PacketBundle bundle = two_appends();
+  bundle.full = true;
+  bundle.packets[0].advice = {true, 0};
+  const PacketBundle read =
+      read_bundle(sender, receiver, to_message(bundle)).value_or(PacketBundle());
+  CHECK((read.full && read.declines));
+  CHECK(read.packets.at(0).advice == SpaceAdvice{true, 0});
+  CHECK(read.packets.at(1).advice == SpaceAdvice());
+  CHECK(read.packets.at(0).packet.entries.at(0).data.view() == "rows of 0");
+}
+
 TEST_CASE("a bundle that is cut short, of a later version or has a snapshot is dropped") {
   Message message = to_message(two_appends());
   SECTION("its attachment is short") { message.attachment.pop_back(); }

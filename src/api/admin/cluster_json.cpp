@@ -188,7 +188,8 @@ Json waits_entry(const ClusterLook& look, const cluster::ArcLists& lists) {
   Json list = Json::array();
   const std::map<NodeId, Owed> owing = owed(look, lists);
   const std::vector<NodeId> leaving = cluster::leaving_now(*look.state);
-  for (const NodeId node : owing.empty() ? leaving : std::vector<NodeId>())
+  const bool only_hints = owing.empty() && cluster::shards_awaited_by_change(*look.state) == 0;
+  for (const NodeId node : only_hints ? leaving : std::vector<NodeId>())
     if (!cluster::member(*look.state, node)->lost)
       list.push_back({{"node", node_name(*look.state, node)},
                       {"for", "hints"},
@@ -225,12 +226,28 @@ Json change_entry(const ClusterLook& look) {
             {"write_both", progress.write_both},
             {"read_new", progress.read_new},
             {"after", progress.after}}},
-          {"waits_for", waits_entry(look, lists)}};
+          {"waits_for", waits_entry(look, lists)},
+          {"waits_for_shards", cluster::shards_awaited_by_change(state)}};
+}
+
+Json shard_moves_entry(const State& state, const std::vector<cluster::ShardMove>& moves,
+                       const ShardSizes& sizes) {
+  Json list = Json::array();
+  for (const cluster::ShardMove& move : moves) {
+    const auto size = sizes.find(move.name);
+    list.push_back({{"bucket", move.name.bucket},
+                    {"shard", move.name.shard},
+                    {"to", node_names(state, move.to)},
+                    {"from", node_names(state, move.from)},
+                    {"bytes", size == sizes.end() ? Json() : Json(size->second)}});
+  }
+  return list;
 }
 
 std::size_t buckets_with_n(const State& state, unsigned n) {
-  return static_cast<std::size_t>(std::ranges::count_if(state.buckets, [n](const auto& entry) {
-    return !entry.second.dropped && entry.second.properties.n == n;
+  return static_cast<std::size_t>(std::ranges::count_if(state.buckets, [&](const auto& entry) {
+    return !entry.second.dropped && entry.second.properties.n == n &&
+           !state.strong.contains(entry.first);
   }));
 }
 
@@ -380,11 +397,14 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
                         {"metadata", group_entry(look)},
                         {"staged", actions_entry(state, state.staged)},
                         {"change", change_entry(look)},
+                        {"shard_moves", shard_moves_entry(state, cluster::shard_moves(state), {})},
                         {"audit", audit_entry(state)},
                         {"audit_truncated", state.audit.size() > audit_shown}});
 }
 
-std::string plan_json(const State& state, const cluster::TopologyPlan& plan) {
+std::string plan_json(const State& state, const cluster::TopologyPlan& plan,
+                      const ShardSizes& sizes) {
+  const auto shards = cluster::planned_shard_moves(state, plan.target);
   Json quorums = Json::array();
   for (const cluster::PlannedQuorum& quorum : plan.quorums) quorums.push_back(quorum_entry(quorum));
   return dump_json(Json{{"hash", cluster::plan_hash_text(plan.hash)},
@@ -400,13 +420,15 @@ std::string plan_json(const State& state, const cluster::TopologyPlan& plan) {
                         {"quorums", std::move(quorums)},
                         {"warnings", plan.warnings},
                         {"moves", moves_entry(state, plan)},
+                        {"shard_moves", shard_moves_entry(state, shards, sizes)},
                         {"owners", node_names(state, plan.target)}});
 }
 
 std::string transfers_json(const ClusterLook& look,
                            const std::vector<cluster::IncomingArc>& incoming,
-                           const cluster::Outstanding& left) {
+                           const cluster::Outstanding& left, const ShardSizes& sizes) {
   const State& state = *look.state;
+  const auto shards = cluster::shard_moves(state);
   Json change;
   if (state.change) change = state.change->id;
   return dump_json(Json{{"self", node_name(state, look.self)},
@@ -415,11 +437,21 @@ std::string transfers_json(const ClusterLook& look,
                         {"incoming", incoming_entry(state, incoming)},
                         {"change", std::move(change)},
                         {"remaining", remaining_entry(state, left)},
-                        {"arcs", under_way_entry(look)}});
+                        {"arcs", under_way_entry(look)},
+                        {"shard_moves", shard_moves_entry(state, shards, sizes)}});
 }
 
-std::string incoming_json(const State& state, const std::vector<cluster::IncomingArc>& incoming) {
-  return dump_json(Json{{"incoming", incoming_entry(state, incoming)}});
+std::string incoming_json(const State& state, const std::vector<cluster::IncomingArc>& incoming,
+                          const strong::Report& shards) {
+  Json streams = Json::array();
+  for (const strong::ReplicaReport& replica : shards.replicas)
+    if (const auto& stream = replica.incoming)
+      streams.push_back({{"bucket", replica.bucket},
+                         {"shard", replica.shard},
+                         {"source", node_name(state, stream->from)},
+                         {"bytes", stream->bytes},
+                         {"ms", stream->elapsed / std::chrono::milliseconds(1)}});
+  return dump_json(Json{{"incoming", incoming_entry(state, incoming)}, {"shards", streams}});
 }
 
 std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
@@ -434,11 +466,18 @@ std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
                     {"no_reads", outage.no_reads},
                     {"no_writes", outage.no_writes},
                     {"no_replica", outage.no_replica}});
+  const cluster::ShardOutage shards = cluster::shard_outage(state, down);
+  Json unavailable = Json::array();
+  for (const cluster::ShardName& name : shards.unavailable)
+    unavailable.push_back({{"bucket", name.bucket}, {"shard", name.shard}});
   return dump_json(Json{{"epoch", state.epoch},
                         {"as_of", rfc3339(look.wall)},
                         {"down", node_names(state, down)},
                         {"arcs", state.arc_count()},
-                        {"by_n", std::move(by_n)}});
+                        {"by_n", std::move(by_n)},
+                        {"shards", shards.shards},
+                        {"weakened_shards", shards.weakened},
+                        {"unavailable_shards", std::move(unavailable)}});
 }
 
 std::string doubling_json(const State& state, std::uint32_t arcs_after) {

@@ -5,9 +5,12 @@
 
 #include "api/http/json.hpp"
 #include "cluster/administration.hpp"
+#include "cluster/planning/shard_moves.hpp"
 #include "runtime/clock.hpp"
+#include "strong/report.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -26,21 +29,26 @@ struct ClusterLook {
   bool https = false;  ///< The scheme of members' URLs.
 };
 
+/// The bytes in shards, as far as their leaders have reported them.
+using ShardSizes = std::map<cluster::ShardName, std::uint64_t>;
+
 /// Members, the metadata group, what is staged, the running change and the newest of the audit.
 std::string cluster_json(const ClusterLook& look, const Reachable& reachable);
 
 /// What committing would do. Bytes and seconds that nobody knows are null.
-std::string plan_json(const cluster::State& state, const cluster::TopologyPlan& plan);
+std::string plan_json(const cluster::State& state, const cluster::TopologyPlan& plan,
+                      const ShardSizes& sizes = {});
 
 /// What comes to this node, what the running change has still to copy, and its arcs that are under
 /// way anywhere.
 std::string transfers_json(const ClusterLook& look,
                            const std::vector<cluster::IncomingArc>& incoming,
-                           const cluster::Outstanding& left);
+                           const cluster::Outstanding& left, const ShardSizes& sizes = {});
 
 /// The document "incoming": what comes to a node, for whoever asks about all nodes.
 std::string incoming_json(const cluster::State& state,
-                          const std::vector<cluster::IncomingArc>& incoming);
+                          const std::vector<cluster::IncomingArc>& incoming,
+                          const strong::Report& shards = {});
 
 /// What keys with each N could still do while `down` are.
 std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down);

@@ -7,13 +7,16 @@
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/what_if.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/admin.hpp"
 
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace ouro::api {
 namespace {
@@ -40,6 +43,29 @@ ClusterLook look_at(const Services& with) {
   look.now = with.clock.now();
   look.wall = with.clock.wall();
   return look;
+}
+
+Task<ShardSizes> sizes_of_moves(const Services& with, std::vector<cluster::ShardMove> moves) {
+  std::set<std::string> buckets;
+  for (const cluster::ShardMove& move : moves) buckets.insert(move.name.bucket);
+  const Instant deadline = with.clock.now() + measuring_time;
+  ShardSizes sizes;
+  for (const std::string& bucket : buckets) {
+    if (with.clock.now() >= deadline) break;
+    strong::AdminRequest request{bucket, {}, deadline};
+    const auto shards = co_await with.strong_admin->status(std::move(request));
+    if (!shards) continue;
+    for (const strong::ShardStatus& shard : *shards)
+      if (shard.bytes) sizes[{bucket, shard.shard}] = *shard.bytes;
+  }
+  co_return sizes;
+}
+
+Task<HttpResponse> plan_response(const Call& call, std::shared_ptr<const cluster::State> state,
+                                 const cluster::TopologyPlan& plan) {
+  const ShardSizes sizes =
+      co_await sizes_of_moves(call.services, cluster::planned_shard_moves(*state, plan.target));
+  co_return json_response(call.asked, plan_json(*state, plan, sizes));
 }
 
 Task<HttpResponse> carry_out(Checked<cluster::CommandBody> command, Call call) {
@@ -90,7 +116,9 @@ Task<HttpResponse> get_transfers(Call call) {
   const std::vector<cluster::IncomingArc> incoming = co_await with.administration.incoming();
   const cluster::Outstanding left =
       co_await with.administration.outstanding(with.clock.now() + measuring_time);
-  co_return json_response(call.asked, transfers_json(look_at(with), incoming, left));
+  const ClusterLook look = look_at(with);
+  const ShardSizes sizes = co_await sizes_of_moves(with, cluster::shard_moves(*look.state));
+  co_return json_response(call.asked, transfers_json(look, incoming, left, sizes));
 }
 
 Task<HttpResponse> plan_change(Call call) {
@@ -98,7 +126,7 @@ Task<HttpResponse> plan_change(Call call) {
   const Result<cluster::TopologyPlan> plan =
       co_await with.administration.plan(with.clock.now() + plan_time);
   if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
-  co_return json_response(call.asked, plan_json(*with.administration.state(), *plan));
+  co_return co_await plan_response(call, with.administration.state(), *plan);
 }
 
 Task<HttpResponse> commit_plan(Call call) {
@@ -145,7 +173,7 @@ Task<HttpResponse> ask_what_if(Call call) {
   const Result<cluster::TopologyPlan> plan =
       co_await with.administration.plan_for(state, with.clock.now() + plan_time);
   if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
-  co_return json_response(call.asked, plan_json(*state, *plan));
+  co_return co_await plan_response(call, state, *plan);
 }
 
 }  // namespace ouro::api

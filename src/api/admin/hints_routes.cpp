@@ -2,9 +2,12 @@
 #include "api/admin/hints_request_json.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/admin.hpp"
 
 #include <chrono>
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::api {
 namespace {
@@ -12,6 +15,28 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration telling_time = 5s;
+constexpr Duration shard_sync_poll = 100ms;
+
+Task<Status> sync_shards(const Services& with, NodeId target, Instant deadline) {
+  strong::CatchUp progress{target};
+  while (with.strong_admin != nullptr) {
+    const std::vector<strong::ShardLag> lags =
+        co_await with.strong_admin->find_lag(progress, deadline, with.shutdown);
+    if (lags.empty()) break;
+    if (with.shutdown.stop_requested())
+      co_return Error{ErrorCode::closed, "this node is shutting down: use another node"};
+    if (with.clock.now() + shard_sync_poll >= deadline) {
+      const strong::ShardLag& first = lags.front();
+      std::string text = "the node has not caught up yet with shard " +
+                         std::to_string(first.shard) + " of bucket " + first.bucket;
+      if (first.leaderless) text += ", which has no leader";
+      if (lags.size() > 1) text += " (and " + std::to_string(lags.size() - 1) + " more)";
+      co_return Error{ErrorCode::timeout, text};
+    }
+    co_await sleep_until(with.clock, with.clock.now() + shard_sync_poll);
+  }
+  co_return Status();
+}
 
 Task<HttpResponse> set_paused(Call call, bool paused) {
   const Services& with = call.services;
@@ -43,7 +68,8 @@ Task<HttpResponse> sync_hints(Call call) {
         Problem(400, "bad_body", "specify the node to wait for, such as {\"target\":\"n3\"}"),
         call.asked);
   const Instant deadline = with.clock.now() + std::chrono::milliseconds(request->timeout_ms);
-  const Status synced = co_await with.hints->sync(*request->target, deadline);
+  Status synced = co_await with.hints->sync(*request->target, deadline);
+  if (synced) synced = co_await sync_shards(with, *request->target, deadline);
   if (synced) co_return json_response(call.asked, R"({"synced":true})");
   Problem problem(504, "not_synced", synced.error().message);
   problem.retryable = true;

@@ -114,7 +114,8 @@ Json shard_json(const strong::ShardStatus& status, const cluster::View& view) {
           {"voters", names(status.voters)},
           {"learners", names(status.learners)},
           {"bytes", count(status.bytes)},
-          {"prepared", count(status.prepared)}};
+          {"prepared", count(status.prepared)},
+          {"lagging", names(status.lagging)}};
 }
 
 }  // namespace

@@ -136,18 +136,36 @@ std::string waits_text(const Json& waits) {
   return text;
 }
 
+std::string shard_move_table(const Json& document) {
+  const Json moves = document.value("shard_moves", Json::array());
+  if (moves.empty()) return "";
+  const bool has_sizes =
+      std::ranges::any_of(moves, [](const Json& move) { return move.at("bytes").is_number(); });
+  Rows rows{{"STRONG BUCKET", "SHARD", "MOVES TO", "LEAVES"}};
+  if (has_sizes) rows.back().emplace_back("SIZE");
+  for (const Json& move : moves) {
+    rows.push_back({name_of(move.at("bucket")), number_of(move.at("shard")), joined(move.at("to")),
+                    joined(move.at("from"))});
+    if (has_sizes) rows.back().push_back(bytes_of(move.at("bytes")));
+  }
+  return "\n" + aligned(rows);
+}
+
 std::string change_line(const Json& change) {
   const Json& phases = change.at("phases");
   // Of nodes, unless a bucket is named; an empty name stands for the defaults.
   std::string whose;
   if (const auto bucket = change.find("bucket"); bucket != change.end() && bucket->is_string())
     whose = *bucket == "" ? " of the defaults" : " of bucket " + bucket->get<std::string>();
+  std::string waits = waits_text(change.at("waits_for"));
+  if (const auto shards = change.value("waits_for_shards", std::uint64_t{0}); shards > 0)
+    waits += fmt::format("{}{} of strong buckets", waits.empty() ? "; waiting for " : ", and for ",
+                         with_noun(shards, "shard"));
   return fmt::format("{} {}{}: {} of {} arcs done, {} copying, {} switching, {} pending{}",
                      change.at("aborting").get<bool>() ? "abort" : "change",
                      number_of(change.at("id")), whose, number_of(phases.at("after")),
                      number_of(change.at("arcs")), number_of(phases.at("write_both")),
-                     number_of(phases.at("read_new")), number_of(phases.at("before")),
-                     waits_text(change.at("waits_for")));
+                     number_of(phases.at("read_new")), number_of(phases.at("before")), waits);
 }
 
 std::string group_line(const Json& group) {
@@ -223,6 +241,7 @@ std::string plan_lines(const Json& plan) {
                       seconds.is_number() ? ", in about " + number_of(seconds) + " s" : "");
   text += node_plan_table(plan.at("nodes")) + binding_line(plan) + "\n" +
           link_table(plan.at("links")) + quorum_lines(plan.at("quorums"));
+  text += shard_move_table(plan);
   for (const Json& warning : plan.at("warnings"))
     text += "warning: " + warning.get<std::string>() + "\n";
   return text;
@@ -241,7 +260,13 @@ Result<std::string> cluster_text(std::string_view json) try {
   const Json& change = cluster.at("change");
   if (change.is_object())
     text += "\n" + change_line(change) + "\n" + action_lines(change.at("actions"));
-  return text;
+  return text + shard_move_table(cluster);
+} catch (const Json::exception&) {
+  return not_understood();
+}
+
+Result<std::string> shard_moves_text(std::string_view json) try {
+  return shard_move_table(Json::parse(json));
 } catch (const Json::exception&) {
   return not_understood();
 }

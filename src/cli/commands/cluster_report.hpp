@@ -40,4 +40,7 @@ Result<ChangeProgress> change_progress(std::string_view json);
 /// the JSON of /v1/transfers/incoming. Empty: nothing does.
 Result<std::string> obstacles_text(std::string_view json);
 
+/// A table of the `shard_moves` in a document, after an empty line. Empty if there are none.
+Result<std::string> shard_moves_text(std::string_view json);
+
 }  // namespace ouro::cli

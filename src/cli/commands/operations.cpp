@@ -1,4 +1,5 @@
 // What goes on between nodes: hints, anti-entropy, transfers.
+#include "cli/commands/cluster_report.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
@@ -63,8 +64,29 @@ std::string change_text(const Json& document) {
     text += "; remaining: " + with_noun(arcs, "arc");
   if (const Json bytes = remaining.value("bytes", Json()); bytes.is_number())
     text += ", " + size_text(bytes.get<std::uint64_t>());
-  if (const std::string time = age_of(remaining, "seconds"); time != "-") text += ", about " + time;
+  // The estimate covers arcs only.
+  const bool moves_shards = !document.value("shard_moves", Json::array()).empty();
+  if (const std::string time = age_of(remaining, "seconds"); time != "-" && !moves_shards)
+    text += ", about " + time;
   return text + "\n";
+}
+
+std::string moves_text(const Json& document) {
+  const Result<std::string> shards = shard_moves_text(document.dump());
+  return change_text(document) + (shards && !shards->empty() ? *shards + "\n" : "");
+}
+
+std::string incoming_shards_text(const Json& document) {
+  Rows rows{{"NODE", "BUCKET", "SHARD", "FROM", "BYTES", "ELAPSED"}};
+  for (const Json& node : document.at("nodes"))
+    for (const Json& stream : node.value("shards", Json::array())) {
+      const Json& source = stream.at("source");
+      rows.push_back({node.at("node"), stream.at("bucket"), count_of(stream, "shard"),
+                      source.is_string() ? source.get<std::string>() : "?",
+                      size_text(stream.value("bytes", std::uint64_t{0})),
+                      duration_text(stream.value("ms", 0.0) / 1000)});
+    }
+  return rows.size() > 1 ? aligned(rows) : "";
 }
 
 std::string incoming_text(const Json& document) {
@@ -81,13 +103,14 @@ std::string incoming_text(const Json& document) {
     return rows;
   };
   const std::string text =
-      node_rows(document, {"ARC", "FROM", "KEYS", "BYTES", "ELAPSED", "PROBLEM"}, rows_of);
+      node_rows(document, {"ARC", "FROM", "KEYS", "BYTES", "ELAPSED", "PROBLEM"}, rows_of) +
+      incoming_shards_text(document);
   return text.empty() ? "no transfers in progress\n" : text;
 }
 
 int show_transfers(const Reach& reach) {
   if (!reach.json && !reach.curl)
-    if (const int code = ask_and_print(reach, {"GET", "/v1/transfers"}, change_text); code != done)
+    if (const int code = ask_and_print(reach, {"GET", "/v1/transfers"}, moves_text); code != done)
       return code;
   return ask_and_print(reach, {"GET", "/v1/transfers/incoming"}, incoming_text);
 }

@@ -96,6 +96,20 @@ std::string arcs_text(const Json& arcs, std::size_t total) {
   return fmt::format("{} of {}", total - arcs.size(), total);
 }
 
+std::string shard_outage_text(const Json& outage) {
+  const auto total = outage.value("shards", std::size_t{0});
+  if (total == 0) return "";
+  const Json& unavailable = outage.at("unavailable_shards");
+  std::map<std::string, Json> by_bucket;
+  for (const Json& shard : unavailable)
+    by_bucket[shard.at("bucket").get<std::string>()].push_back(shard.at("shard").dump());
+  std::vector<std::vector<std::string>> rows{{"STRONG BUCKET", "SHARDS WITHOUT A MAJORITY"}};
+  for (const auto& [bucket, shards] : by_bucket) rows.push_back({bucket, joined(shards)});
+  return fmt::format("\nShards of strong buckets still available: {}\n{}",
+                     arcs_text(unavailable, total),
+                     unavailable.empty() ? "" : "\n" + aligned(rows));
+}
+
 Result<std::string> answer_text(const RingCommand& command, const std::string& json) {
   if (command.json) return json;
   if (command.what_if) return command.down.empty() ? imagined_text(json) : outage_text(json);
@@ -140,8 +154,9 @@ Result<std::string> outage_text(std::string_view json) try {
                     arcs_text(of.at("no_writes"), total), arcs_text(of.at("no_replica"), total),
                     std::move(buckets)});
   }
-  return fmt::format("Arcs still available with {} down (DATA: at least one replica is up):\n\n{}",
-                     joined(outage.at("down")), aligned(rows));
+  return fmt::format(
+      "Arcs still available with {} down (DATA: at least one replica is up):\n\n{}{}",
+      joined(outage.at("down")), aligned(rows), shard_outage_text(outage));
 } catch (const Json::exception&) {
   return not_understood();
 }

@@ -88,12 +88,17 @@ std::string shards_text(const Json& document) {
   };
   std::vector<std::vector<std::string>> rows{
       {"SHARD", "STATE", "LEADER", "TERM", "VOTERS", "LEARNERS", "SIZE", "PREPARED"}};
+  const auto lagging = [](const Json& shard) { return shard.value("lagging", Json::array()); };
+  const bool any_lags = std::ranges::any_of(
+      document.at("shards"), [&lagging](const Json& shard) { return !lagging(shard).empty(); });
+  if (any_lags) rows.back().emplace_back("DOWN OR BEHIND");
   for (const Json& shard : document.at("shards")) {
     const Json& bytes = shard.at("bytes");
     rows.push_back({cell(shard.at("shard")), cell(shard.at("state")), cell(shard.at("leader")),
                     cell(shard.at("term")), names(shard.at("voters")), names(shard.at("learners")),
                     bytes.is_null() ? "-" : size_text(bytes.get<std::uint64_t>()),
                     cell(shard.at("prepared"))});
+    if (any_lags) rows.back().push_back(names(lagging(shard)));
   }
   return aligned(rows);
 }

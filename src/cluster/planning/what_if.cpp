@@ -20,7 +20,8 @@ Outage outage_of(const State& state, const ArcLists& lists, unsigned family,
   outage.n = n;
   outage.defaults = state.defaults.n == n;
   for (const auto& [name, bucket] : state.buckets)
-    if (!bucket.dropped && bucket.properties.n == n && outage.buckets.size() < buckets_shown)
+    if (!bucket.dropped && bucket.properties.n == n && !state.strong.contains(name) &&
+        outage.buckets.size() < buckets_shown)
       outage.buckets.push_back(name);
   const QuorumNeeds needs(state, n);
   for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {

@@ -1,9 +1,12 @@
 #include "node/strong/shard_faults.hpp"
 
+#include "api/monitoring/overview/reported_fault.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <string_view>
 
 namespace ouro::node {
 namespace {
@@ -23,7 +26,7 @@ constexpr std::array<ShardFaultKind, 5> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
-    {"shard_degraded", "has too few voters in",
+    {"shard_degraded", "down or behind in",
      [](const strong::ReplicaReport& replica) { return replica.missing_voters > 0; }, true},
     {"shard_large", "has more than 4 GiB in",
      [](const strong::ReplicaReport& replica) {
@@ -44,6 +47,10 @@ std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std
     if (first == report.replicas.end()) continue;
     std::string text =
         fmt::format("{} shard {} of bucket {}", kind.text, first->shard, first->bucket);
+    if (std::string_view(kind.code) == "shard_degraded")
+      text = fmt::format("{}{} {} {}", api::about_another_node,
+                         fmt::join(first->missing_names, " and "),
+                         first->missing_names.size() == 1 ? "is" : "are", text);
     if (const auto count = std::ranges::count_if(report.replicas, kind.applies); count > 1)
       text += fmt::format(" (and {} more)", count - 1);
     if (!first->problem.empty()) text.append(": ").append(first->problem);

@@ -86,6 +86,10 @@ PeerHandler& StrongLoops::peer_handler(std::size_t loop) { return loops_.at(loop
 strong::Service& StrongLoops::service(std::size_t loop) { return *loops_.at(loop)->service; }
 strong::Admin& StrongLoops::admin(std::size_t loop) { return loops_.at(loop)->admin; }
 
+void StrongLoops::set_governor(std::size_t loop, kv::Governor& governor) {
+  hosts_.at(loop)->set_governor(governor);
+}
+
 void StrongLoops::on_each_host(const std::function<void(strong::Host&)>& action) {
   for (const auto& host : hosts_)
     post_to(host->loop().executor(), [action, target = host.get()] { action(*target); });
@@ -150,6 +154,7 @@ strong::Report StrongLoops::report() const {
     all.counters.requests += part->counters.requests;
     all.counters.snapshots_sent += part->counters.snapshots_sent;
     all.counters.snapshots_received += part->counters.snapshots_received;
+    all.counters.snapshot_bytes_received += part->counters.snapshot_bytes_received;
   }
   return all;
 }

@@ -17,6 +17,10 @@ class Administration;
 class Metadata;
 }  // namespace ouro::cluster
 
+namespace ouro::kv {
+class Governor;
+}
+
 namespace ouro::strong {
 class Admin;
 class Host;
@@ -51,6 +55,9 @@ class StrongLoops {
   PeerHandler& peer_handler(std::size_t loop);
   strong::Service& service(std::size_t loop);
   strong::Admin& admin(std::size_t loop);
+
+  /// Call for each loop before attach(). The governor paces that loop's snapshot streams.
+  void set_governor(std::size_t loop, kv::Governor& governor);
 
   // These take effect on each loop soon, in the order of the calls.
   void attach(const strong::HostStorage& storage);

@@ -4,6 +4,7 @@
 #include "kv/repair/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
+#include "node/strong/startup_wait.hpp"
 #include "runtime/post.hpp"
 #include "strong/host/host_context.hpp"
 
@@ -16,6 +17,7 @@ namespace ouro::node {
 namespace {
 
 constexpr Duration strong_look_interval = std::chrono::milliseconds(500);
+constexpr Duration catch_up_poll = std::chrono::milliseconds(100);
 constexpr Duration strong_metadata_time = std::chrono::seconds(2);
 constexpr Duration strong_hand_over_time = std::chrono::milliseconds(1500);
 /// Lets a write that has passed its check of the view reach the engine's queue.
@@ -45,7 +47,30 @@ Status StrongSupervisor::start() {
   has_directory_ = parts_.storage.files->exists(directory_);
   started_ = true;
   wake();
+  if (needs_database()) {
+    catching_up_ = StartupWait::initial_fault();
+    nursery_.spawn(await_replicas());
+  }
   return {};
+}
+
+Task<void> StrongSupervisor::await_replicas() {
+  Clock& clock = parts_.world.control().clock();
+  StartupWait wait(clock.now());
+  strong::CatchUp progress{parts_.self};
+  const Instant deadline = clock.now() + StartupWait::total_max;
+  while (catching_up_ && !closing_) {
+    auto surveying = on_executor(parts_.world.loop(0).executor(),
+                                 loops_.admin(0).find_lag(progress, deadline, stop_.get_token()));
+    std::vector<strong::ShardLag> lags = co_await std::move(surveying);
+    const std::size_t left = lags.size();
+    catching_up_ = wait.look(std::move(lags), loops_.report(), clock.now());
+    if (catching_up_)
+      co_await sleep_until(clock, clock.now() + catch_up_poll);
+    else if (left > 0)
+      spdlog::warn("msg=\"readiness no longer waits for shard replicas to catch up\" shards={}",
+                   left);
+  }
 }
 
 bool StrongSupervisor::needs_database() const {
@@ -165,7 +190,7 @@ Task<Status> StrongSupervisor::open_database() {
   if (!opened || closing_) co_return opened;
   reclaimer_.emplace(SpaceReclaimer::Parts{*database_.db(), *parts_.storage.upkeep_lane, loop,
                                            std::min(config.memtable_bytes, memory.engine / 8),
-                                           false});
+                                           false, parts_.storage.data.get()});
   reclaimer_->start();
   parts_.opened(*database_.db());
   co_return Status();
@@ -190,7 +215,8 @@ Task<Status> StrongSupervisor::attach() {
   attached_ = true;
   loops_.attach({{database_.db(), parts_.storage.meta.get(), system_table, trust_.identity,
                   trust_.founded_up_to},
-                 &database_.upkeep_lane()});
+                 &database_.upkeep_lane(),
+                 parts_.storage.data.get()});
   co_return Status();
 }
 
@@ -253,6 +279,7 @@ Task<void> StrongSupervisor::retire() {
 
 Task<void> StrongSupervisor::close() {
   closing_ = true;
+  stop_.request_stop();
   timer_->wake();
   if (engine::Db* const db = database_.db()) engine::maintenance(*db).stop_resuming();
   co_await nursery_.close();
@@ -267,8 +294,11 @@ strong::Report StrongSupervisor::report() const {
 }
 
 std::vector<api::NodeFault> StrongSupervisor::faults() const {
-  if (!has_directory_ && problem_.empty()) return {};
-  return shard_faults(loops_.report(), needs_database() ? problem_ : std::string());
+  if (!has_directory_ && problem_.empty() && !catching_up_) return {};
+  std::vector<api::NodeFault> faults =
+      shard_faults(loops_.report(), needs_database() ? problem_ : std::string());
+  if (catching_up_ && problem_.empty()) faults.push_back(*catching_up_);
+  return faults;
 }
 
 }  // namespace ouro::node

@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -50,7 +51,7 @@ class StrongSupervisor {
 
   /// Any thread.
   strong::Report report() const;
-  /// For `ouro doctor`.
+  /// For `ouro doctor` and /readyz.
   std::vector<api::NodeFault> faults() const;
 
  private:
@@ -58,6 +59,7 @@ class StrongSupervisor {
   bool needs_database() const;
   void note_rollback();
   Task<void> run();
+  Task<void> await_replicas();
   Task<Status> step();
   Task<Status> resolve_doubt();
   Task<Status> open_database();
@@ -72,10 +74,12 @@ class StrongSupervisor {
   StrongLoops loops_;
   DiskTrust trust_;  // as on disk
   std::optional<SpaceReclaimer> reclaimer_;
-  std::optional<engine::Damage> damage_;  // that the hosts are discarding
-  std::string problem_;                   // why the last step failed
-  unsigned rollbacks_ = 0;                // of the metadata group, as far as they are noted
-  bool rolled_back_ = false;              // and that is not in `trust_` yet
+  std::optional<engine::Damage> damage_;       // that the hosts are discarding
+  std::string problem_;                        // why the last step failed
+  unsigned rollbacks_ = 0;                     // of the metadata group, as far as they are noted
+  bool rolled_back_ = false;                   // and that is not in `trust_` yet
+  std::optional<api::NodeFault> catching_up_;  // see StartupWait
+  std::stop_source stop_;
   bool has_directory_ = false;
   bool started_ = false, running_ = false, attached_ = false, woken_ = false, closing_ = false;
   std::unique_ptr<Timer> timer_;

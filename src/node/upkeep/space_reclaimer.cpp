@@ -68,7 +68,10 @@ Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
   const engine::Stats stats = parts_.db.stats();
   ReclaimSignals signals{parts_.loop.clock().now(), stats.last_sequence, stats.log_bytes,
                          stats.memtable_bytes};
-  signals.disk_full = writes != engine::WriteState::accepting;
+  signals.disk_full =
+      writes != engine::WriteState::accepting ||
+      (parts_.neighbor != nullptr &&
+       engine::maintenance(*parts_.neighbor).health().writes == engine::WriteState::disk_full);
   signals.slow_scans = maintenance.take_scan_cleanup_request();
   if (swept) {
     signals.bucket_swept = swept_.has_value() && *swept_ != *swept;

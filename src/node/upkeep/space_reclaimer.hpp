@@ -23,7 +23,8 @@ class SpaceReclaimer {
     Lane& lane;
     Loop& loop;
     std::uint64_t memtable_bytes = 0;
-    bool has_buckets = true;  ///< It is `data`, from which dropped buckets are swept.
+    bool has_buckets = true;               ///< It is `data`, from which dropped buckets are swept.
+    const engine::Db* neighbor = nullptr;  ///< On the same disk, which is full if either says so.
   };
   explicit SpaceReclaimer(Parts parts);
 

@@ -1,6 +1,8 @@
 #include "strong/host/host.hpp"
 
+#include "base/check.hpp"
 #include "engine/maintenance.hpp"
+#include "kv/flow/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/leader_term.hpp"
@@ -22,9 +24,10 @@ constexpr std::size_t bundle_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t bundle_heads_max = 4096;
 constexpr std::size_t log_share_min = std::size_t{16} << 10;
 constexpr std::size_t log_share_max = std::size_t{16} << 20;
-/// How much of the engine's reserve a loop may use for the entries of leaders whose disks have
-/// room.
+/// How much of the engine's reserve a loop may use for the entries of shards that admit new
+/// values.
 constexpr std::size_t reserve_bytes_max = std::size_t{2} << 20;
+constexpr std::size_t bytes_per_space_check = std::size_t{1} << 20;
 constexpr unsigned pressure_to_reject = 900;
 
 /// Where a request waits for its machine.
@@ -61,13 +64,20 @@ struct OpenBundle {
 };
 
 /// Whether the replica of a node with a full disk has only elections, deletes or a drop to log. A
-/// leader with a full disk admits no new values. These writes are the way to free space, so only
-/// the engine limits them.
+/// leader admits no new values if its own disk is full, or if its majority needs a full one. These
+/// writes are the way to free space, so only the engine limits them.
 bool stores_no_new_values(const HostContext& host, const Replica& replica) {
   const NodeId leader = replica.leader();
   return leader == raft::no_node || leader == host.parts.self ||
-         host.declining_peers.contains(leader) ||
+         host.declining_peers.contains(leader) || replica.advice().only_shrinks ||
          replica.assignment().bucket->phase == cluster::StrongPhase::dropping;
+}
+
+void set_membership(std::set<NodeId>& nodes, NodeId node, bool belongs) {
+  if (belongs)
+    nodes.insert(node);
+  else
+    nodes.erase(node);
 }
 
 }  // namespace
@@ -83,6 +93,7 @@ Host::Host(HostParts parts, std::size_t index, std::size_t loops)
 }
 
 void Host::attach(HostStorage storage) {
+  check(context_.router != nullptr && context_.governor != nullptr && storage.data != nullptr);
   context_.storage = storage;
   replicas_.attach();
 }
@@ -114,6 +125,7 @@ Task<void> Host::run() {
   Instant next = context_.now();
   for (unsigned ticks = 0; !context_.closing && replicas_.has_work(); ++ticks) {
     look_at_disk();
+    if (context_.is_full()) evict_stale_replicas();
     for (const auto& [id, replica] : replicas_.running()) {
       replica->tick();
       due_.insert(id);
@@ -141,9 +153,40 @@ void Host::look_at_disk() {
     if (health.writes != engine::WriteState::accepting)
       context_.writable = Error{ErrorCode::no_space, health.cause->message};
   }
-  const bool full = !context_.writable && context_.writable.error().code == ErrorCode::no_space;
+  if (context_.storage.data->pressure().permille >= pressure_to_reject) {
+    const engine::Health health = engine::maintenance(*context_.storage.data).health();
+    if (health.cause && health.cause->code == ErrorCode::no_space)
+      context_.writable = *health.cause;
+  }
+  if (context_.writable && unmeasured_bytes_ >= bytes_per_space_check &&
+      !std::exchange(measuring_space_, true))
+    context_.nursery.spawn(measure_free_space());
+  const bool full = context_.is_full();
   if (!full) reserve_used_ = 0;
   context_.declines = full || retiring_;
+  reports_full_ = full && context_.parts.metadata.view()->feature_level() >= 3;
+}
+
+// `data` does not see the writes of shards, and by itself measures only once a second.
+Task<void> Host::measure_free_space() {
+  unmeasured_bytes_ = 0;
+  auto work = [&data = *context_.storage.data] { return engine::maintenance(data).resume(); };
+  auto measuring = kv::on_lane<void>(*context_.storage.upkeep_lane, work);
+  static_cast<void>(co_await std::move(measuring));  // health() has the cause
+  measuring_space_ = false;
+}
+
+void Host::evict_stale_replicas() {
+  std::vector<ShardId> stale;
+  for (const auto& [id, replica] : replicas_.running()) {
+    if (!replica->has_outgrown_leader()) continue;
+    context_.parts.log(true,
+                       "msg=\"the disk is full; discarding an outdated shard replica to fetch its "
+                       "smaller, current state\" " +
+                           replica->title());
+    stale.push_back(id);
+  }
+  for (const ShardId id : stale) replicas_.evict(id);
 }
 
 void Host::request_turn(ShardId id) {
@@ -189,8 +232,8 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   const auto durability = must_sync ? engine::Durability::disk : engine::Durability::os;
   const Status queued = context_.db().commit(std::move(batch), durability, std::move(done));
   if (queued) {
-    if (!context_.writable && context_.writable.error().code == ErrorCode::no_space)
-      reserve_used_ += bytes;
+    if (context_.is_full()) reserve_used_ += bytes;
+    unmeasured_bytes_ += bytes;
     for (const auto& [replica, write] : writes) replica->queued(write);
     writes_.push_back(std::move(writes));
   } else if (queued.error().code != ErrorCode::busy && queued.error().code != ErrorCode::no_space) {
@@ -199,6 +242,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
 }
 
 void Host::finish_write(const Status& outcome) {
+  check(!writes_.empty());
   const Writes writes = std::move(writes_.front());
   writes_.pop_front();
   for (const auto& [replica, write] : writes) {
@@ -212,6 +256,7 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
   std::map<NodeId, OpenBundle> bundles;
   const auto flush = [this](NodeId to, OpenBundle& open) {
     open.bundle.declines = context_.declines;
+    open.bundle.full = reports_full_;
     context_.nursery.spawn(send(to, to_message(open.bundle), std::move(open.shards)));
     open = {};
   };
@@ -223,7 +268,7 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
       for (const raft::Entry& entry : packet.entries) open.bytes += entry.data.size();
       if (open.shards.empty() || open.shards.back() != replica->id())
         open.shards.push_back(replica->id());
-      open.bundle.packets.push_back({replica->id(), std::move(packet)});
+      open.bundle.packets.push_back({replica->id(), std::move(packet), replica->advice_for(to)});
       if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
     }
   for (auto& [to, open] : bundles)
@@ -240,13 +285,11 @@ Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
 }
 
 void Host::deliver(NodeId from, PacketBundle bundle) {
-  if (bundle.declines)
-    context_.declining_peers.insert(from);
-  else
-    context_.declining_peers.erase(from);
-  for (auto& [id, packet] : bundle.packets)
+  set_membership(context_.declining_peers, from, bundle.declines);
+  set_membership(context_.full_peers, from, bundle.full);
+  for (auto& [id, packet, advice] : bundle.packets)
     if (Replica* const replica = replicas_.find(id)) {
-      replica->step(std::move(packet));
+      replica->step(std::move(packet), advice);
       request_turn(id);
     }
 }

@@ -27,8 +27,9 @@ class Host {
   Host(HostParts parts, std::size_t index, std::size_t loops);
   /// Any thread.
   Loop& loop() const { return context_.parts.loop; }
-  /// Call before attach().
+  /// Call both before attach().
   void set_router(Router& router) { context_.router = &router; }
+  void set_governor(kv::Governor& governor) { context_.governor = &governor; }
 
   void attach(HostStorage storage);
   ReplicaSet& replicas() { return replicas_; }
@@ -55,6 +56,8 @@ class Host {
   void start_ticking();
   Task<void> run();
   void look_at_disk();
+  Task<void> measure_free_space();
+  void evict_stale_replicas();
   void turn();
   void write(const std::vector<std::shared_ptr<Replica>>& replicas);
   void finish_write(const Status& outcome);
@@ -72,6 +75,9 @@ class Host {
   Published<std::map<ShardId, NodeId>> published_leaders_;
   Published<Report> report_;
   std::unique_ptr<Timer> timer_;
+  std::size_t unmeasured_bytes_ = 0;  // written since the free space was measured
+  bool measuring_space_ = false;
+  bool reports_full_ = false;  // to its peers
   bool ticking_ = false;
   bool measuring_ = false;
   bool turn_posted_ = false;

@@ -19,6 +19,10 @@ namespace ouro::cluster {
 class Administration;
 }
 
+namespace ouro::kv {
+class Governor;
+}
+
 namespace ouro::strong {
 
 constexpr Duration host_tick = std::chrono::milliseconds(50);
@@ -43,7 +47,15 @@ struct HostParts {
 struct HostStorage {
   ShardDisk disk{};
   Lane* upkeep_lane = nullptr;  ///< Runs jobs in order; they may take long.
+  /// The node's database of ordinary buckets. It is on the same disk and has the larger reserve.
+  engine::Db* data = nullptr;
 };
+
+/// For messages.
+inline std::string name_in_view(const cluster::View& view, NodeId id) {
+  const cluster::Node* const node = view.node(id);
+  return node != nullptr ? node->name : "node " + std::to_string(to_integer(id));
+}
 
 /// One shard in one view of the metadata. The pointers are into the view.
 struct Assignment {
@@ -61,16 +73,19 @@ struct HostContext {
 
   Instant now() const { return parts.loop.clock().now(); }
   engine::Db& db() const { return *storage.disk.db; }
+  bool is_full() const { return !writable && writable.error().code == ErrorCode::no_space; }
 
   HostParts parts;
   HostStorage storage;
   Router* router = nullptr;
+  kv::Governor* governor = nullptr;  ///< Paces snapshot streams, with the loop's transfers.
   std::function<void(ShardId)> request_turn;  ///< Advances that replica soon.
-  Status writable;                            ///< See Leadership::writable().
+  Status writable;                            ///< As this node's databases say.
   bool declines = false;                      ///< This node should not lead.
   std::set<NodeId> declining_peers;
-  std::size_t log_share = 0;  ///< Memory for the log of one replica.
-  unsigned streams = 0;       ///< Being sent.
+  std::set<NodeId> full_peers;  ///< Those of them that have reported a full disk.
+  std::size_t log_share = 0;    ///< Memory for the log of one replica.
+  unsigned streams = 0;         ///< Being sent.
   bool closing = false;
   HostCounters counters;
   Nursery nursery;  // last: what runs in it refers to all of the above

@@ -1,5 +1,6 @@
 #include "strong/host/leader_term.hpp"
 
+#include "base/check.hpp"
 #include "cluster/administration.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -20,8 +21,8 @@ constexpr Duration era_request_time = std::chrono::seconds(5);
 
 LeaderTerm::LeaderTerm(const Replica& replica, TermFacts facts, std::shared_ptr<const Rows> rows)
     : host_(replica.host()),
+      replica_(replica),
       assignment_(replica.assignment()),
-      throttled_(replica.throttled()),
       serving_clock_(replica.serving_clock()),
       served_before_(serving_clock_.served_at_write()),
       facts_(std::move(facts)),
@@ -80,6 +81,7 @@ void LeaderTerm::propose(raft::Core& core) {
     const Result<raft::Index> index = core.propose(entry_);
     if (!index && index.error().code == ErrorCode::busy) break;  // again in a later turn
     if (!index) return core.resign();
+    check(core.term() == facts_.term && proposed_ < cut_ && cut_ <= written_);
     entry_ = {};
     proposed_ = cut_;
     uncommitted_.push_back({*index, proposed_});
@@ -95,6 +97,7 @@ void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
     committed_ = uncommitted_.front().ticket;
     unapplied_.push_back(uncommitted_.front());
   }
+  check(before <= committed_ && committed_ <= proposed_ && visible <= core.commit());
   if (committed_ != before) machine_->committed(committed_);
 
   Ticket applied = 0;
@@ -114,11 +117,7 @@ void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
 
 Duration LeaderTerm::served() const { return serving_clock_.served(now()) - served_before_; }
 
-Status LeaderTerm::writable() const {
-  if (host_.writable && throttled_)
-    return Error{ErrorCode::busy, "writes are slowed down until a replica has caught up"};
-  return host_.writable;
-}
+Status LeaderTerm::writable() const { return replica_.writable(); }
 
 void LeaderTerm::confirm(UniqueFunction<void()> done) {
   if (stopped_) return;

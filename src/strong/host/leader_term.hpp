@@ -68,9 +68,9 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   void request_turn();
 
   HostContext& host_;
-  // These three belong to the replica, which keeps them current.
+  const Replica& replica_;
+  // These two belong to the replica, which keeps them current.
   const Assignment& assignment_;
-  const bool& throttled_;
   const ServingClock& serving_clock_;
   const Duration served_before_;  // at the last write of an earlier term
   const TermFacts facts_;

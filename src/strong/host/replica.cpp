@@ -57,7 +57,7 @@ Replica::~Replica() = default;
 
 void Replica::assign(Assignment assignment) { assignment_ = std::move(assignment); }
 
-void Replica::step(raft::Packet packet) {
+void Replica::step(raft::Packet packet, const SpaceAdvice& advice) {
   if (stopped_) return;
   const NodeId from = packet.from;
   const raft::Term term = packet.term;
@@ -65,6 +65,7 @@ void Replica::step(raft::Packet packet) {
       packet.kind >= raft::PacketKind::append && packet.kind <= raft::PacketKind::heartbeat_answer;
   core_.step(std::move(packet));
   if (replicates && term == core_.term()) serving_clock_.heard(from, host_.now());
+  if (from == core_.leader() && term == core_.term()) advice_ = advice;
 }
 
 void Replica::tick() {
@@ -80,6 +81,7 @@ void Replica::tick() {
     core_.campaign_now();
   if (core_.leader() != raft::no_node || !core_.log().configuration().is_voter(host_.parts.self))
     leader_seen_ = host_.now();
+  if (core_.leader() == raft::no_node || leader_) advice_ = {};
   throttled_ = ticks_ % 4 != 0 && std::ranges::any_of(pins_, [this](const auto& pin) {
                  return applied_bytes_ > pin.second.bytes + stream_backlog_max;
                });
@@ -109,6 +111,7 @@ void Replica::advance() {
   if (leader_) leader_->advance();
   if (committed_.empty()) {
     committed_ = core_.take_committed(apply_bytes_max).entries;
+    check(committed_.empty() || committed_.front().index == position_.applied.index + 1);
     for (const raft::Entry& entry : committed_) applied_bytes_ += raft::cost(entry);
     if (std::ranges::any_of(committed_, is_rows_entry)) serving_clock_.written(host_.now());
   }
@@ -164,6 +167,11 @@ std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
 }
 
 void Replica::queued(const Write& write) {
+  const AppliedState &before = position_.applied, &after = write.position.applied;
+  check(after.index >= before.index && after.term >= before.term && after.slot >= before.slot);
+  check(after.index <= core_.commit());
+  check(after.control.era >= before.control.era &&
+        (after.control.sealed || !before.control.sealed));
   position_ = write.position;
   committed_.clear();
   ready_.reset();
@@ -171,10 +179,11 @@ void Replica::queued(const Write& write) {
 }
 
 void Replica::written(const Write& write) {
+  check(writes_in_progress_ > 0);
   --writes_in_progress_;
   if (stopped_) return;
   const RowSlot slot = visible_.slot;
-  check(write.position.applied.index >= visible_.index || write.position.applied.slot != slot);
+  check(write.position.applied.index >= visible_.index);
   visible_ = write.position.applied;
   if (visible_.slot != slot) {
     serving_clock_.written(host_.now());
@@ -211,6 +220,24 @@ LeaderTerm* Replica::serving_term() const {
 
 bool Replica::is_quiet() const { return writes_in_progress_ == 0 && !receiver_->is_busy(); }
 
+Status Replica::writable() const {
+  if (!host_.is_full() && leader_ && !leader_->room()) return leader_->room();
+  if (host_.writable && throttled_)
+    return Error{ErrorCode::busy, "writes are slowed down until a replica has caught up"};
+  return host_.writable;
+}
+
+SpaceAdvice Replica::advice_for(NodeId node) const {
+  if (!leader_ || !host_.full_peers.contains(node)) return {};
+  return {host_.is_full() || !leader_->room(),
+          leader_->has_left_behind(node, measured_at_) ? bytes_ : std::nullopt};
+}
+
+bool Replica::has_outgrown_leader() const {
+  return !stopped_ && advice_.leader_bytes && bytes_ && visible_.index > 0 &&
+         measured_at_ == visible_.index && *advice_.leader_bytes < *bytes_ - *bytes_ / 10;
+}
+
 std::string Replica::title() const {
   return fmt::format("bucket={:?} shard={}", *assignment_.name, id_.shard);
 }
@@ -230,8 +257,9 @@ ReplicaSurvey Replica::survey() const {
   survey.forgot = core_.hard().forgot != 0;
   survey.term = core_.term();
   survey.intact = log.last() > 0;
-  survey.last_term = survey.intact ? log.last_term() : header_.salvage_term;
-  survey.last = survey.intact ? log.last() : header_.salvage_index;
+  const raft::Index last = leader_ ? log.last() : log.stable();
+  survey.last_term = survey.intact ? log.term(last).value_or(0) : header_.salvage_term;
+  survey.last = survey.intact ? last : header_.salvage_index;
   survey.configuration = log.configuration();
   survey.bytes = bytes_;
   if (term != nullptr) survey.prepared = term->machine().prepared();
@@ -246,8 +274,11 @@ ReplicaReport Replica::report() const {
   report.leaderless = host_.now() - leader_seen_ >= leaderless_after;
   report.forgot = core_.hard().forgot != 0;
   report.problem = problem_;
+  report.incoming = receiver_->progress();
   if (leader_) {
-    report.missing_voters = leader_->missing_voters();
+    for (const NodeId node : leader_->missing_voters())
+      report.missing_names.push_back(name_in_view(*assignment_.view, node));
+    report.missing_voters = static_cast<unsigned>(report.missing_names.size());
     report.bytes = bytes_.value_or(0);
   }
   if (LeaderTerm* const term = serving_term()) report.prepared = term->machine().prepared();

@@ -40,7 +40,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   ~Replica();
 
   void assign(Assignment assignment);
-  void step(raft::Packet packet);
+  void step(raft::Packet packet, const SpaceAdvice& advice = {});
   void tick();
   /// Proposes, notifies the machine, and collects what to write.
   void advance();
@@ -60,6 +60,15 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   bool is_stopped() const { return stopped_; }
   /// Whether the engine has none of its writes in progress.
   bool is_quiet() const;
+  /// See Leadership::writable().
+  Status writable() const;
+  /// From its leader.
+  const SpaceAdvice& advice() const { return advice_; }
+  /// For a follower; empty unless this replica leads.
+  SpaceAdvice advice_for(NodeId node) const;
+  /// Whether it has fallen behind, the group does without it, and the leader's rows are clearly
+  /// smaller than its own. On a full disk it can then get the deletes only by starting afresh.
+  bool has_outgrown_leader() const;
   std::string title() const;
   ReplicaSurvey survey() const;
   ReplicaReport report() const;
@@ -75,13 +84,14 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   const AppliedState& visible() const { return visible_; }
   std::uint64_t applied_bytes() const { return applied_bytes_; }
   std::map<NodeId, StreamPin>& pins() { return pins_; }
-  const bool& throttled() const { return throttled_; }
   const ServingClock& serving_clock() const { return serving_clock_; }
   SnapshotReceiver& receiver() { return *receiver_; }
 
   /// The size of the rows, as measured when the given entry was applied.
   void set_size(std::uint64_t bytes, raft::Index index);
-  bool needs_measuring() const { return leader_ != nullptr && measured_at_ != visible_.index; }
+  bool needs_measuring() const {
+    return (leader_ != nullptr || advice_.leader_bytes) && measured_at_ != visible_.index;
+  }
 
  private:
   void follow_role();
@@ -104,6 +114,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
 
   std::map<NodeId, StreamPin> pins_;
   bool throttled_ = false;
+  SpaceAdvice advice_;
   std::uint64_t ticks_ = 0;
   ServingClock serving_clock_;
   Instant leader_seen_;

@@ -99,6 +99,12 @@ bool ReplicaSet::discard(const engine::Damage& damage) {
   return damaged_.empty();
 }
 
+void ReplicaSet::evict(ShardId id) {
+  evicted_.insert(id);
+  retire(id);
+  refresh();
+}
+
 void ReplicaSet::report_failures(Report& report) const {
   for (const auto& [id, problem] : failures_)
     if (const auto at = assigned_.find(id); at != assigned_.end())
@@ -182,6 +188,8 @@ Task<Status> ReplicaSet::open(ShardId id) {
                      damaged_.contains(id),
                      host_.parts.loop.random().next() | 1,
                      host_.parts.log_bytes / assigned_.size() / 2};
+  // One attempt: by the time of another, the group may need the replica again.
+  order.evicted = evicted_.erase(id) > 0;
   stored_.insert(id);
   auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
   auto opening = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
@@ -197,6 +205,7 @@ Task<Status> ReplicaSet::open(ShardId id) {
 }
 
 Task<Status> ReplicaSet::remove(ShardId id) {
+  evicted_.erase(id);
   if (damaged_.contains(id)) {
     const ReplicaOrder order{
         .id = id, .damaged = true, .nonce = host_.parts.loop.random().next() | 1};

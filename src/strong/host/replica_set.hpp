@@ -27,7 +27,6 @@ class ReplicaSet {
   void attach();
   /// Stops all replicas until the next attach().
   void detach();
-  bool is_attached() const { return attached_; }
   /// Whether it has replicas, or should have.
   bool has_work() const { return attached_ && (!running_.empty() || !assigned_.empty()); }
   /// Follows the newest view.
@@ -35,6 +34,8 @@ class ReplicaSet {
   /// Stops the replicas that have keys in the lost range, and has them reset. Returns true once
   /// that is durable; until then it must be called again.
   bool discard(const engine::Damage& damage);
+  /// Stops a replica, and has it reset without its rows.
+  void evict(ShardId id);
 
   const Replicas& running() const { return running_; }
   /// Null if there is none.
@@ -60,6 +61,7 @@ class ReplicaSet {
   Replicas retired_;          // stopped, perhaps with writes in progress
   std::set<ShardId> stored_;  // on disk, running or not
   std::set<ShardId> damaged_;
+  std::set<ShardId> evicted_;
   std::optional<std::uint64_t> damaged_file_;  // for which `damaged_` was filled
   std::map<ShardId, std::string> failures_;
   std::uint64_t attachment_ = 0;  // counts attach() and detach()

@@ -171,7 +171,8 @@ Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& o
   StoredReplica replica;
   const Status loaded = load_replica(*disk.db, order, replica);
   if (!loaded && !is_lost_record(loaded.error())) return loaded.error();
-  if (loaded && !order.damaged && replica.header.disk.content == disk.identity.content)
+  if (loaded && !order.damaged && !order.evicted &&
+      replica.header.disk.content == disk.identity.content)
     return replica;
   if (!loaded && replica.position.applied.index == 0) {
     const Result<RowSlot> slot = lowest_slot(*disk.db, order.id);
@@ -183,6 +184,13 @@ Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& o
   before.group = 0;
   discard_log(replica, before);
   replica.header.disk = disk.identity;
+  if (order.evicted) {
+    // It moves to an empty slot, which makes all its rows leftovers in one step.
+    const std::string empty = slot_prefix(order.id, ++replica.position.applied.slot);
+    const engine::Range later{empty, replica_range(order.id).end};
+    if (Status done = clear_range(*disk.db, shard_rows_table, later); !done) return done.error();
+    replica.header.salvage_term = replica.header.salvage_index = 0;
+  }
   if (Status saved = save_records(*disk.db, {}, order.id, replica); !saved) return saved.error();
   return replica;
 }

@@ -44,6 +44,7 @@ struct ReplicaOrder {
   bool damaged = false;        ///< Some of its entries or rows are unreadable.
   std::uint64_t nonce = 1;     ///< Random and not 0: raft::HardState::forgot, if that is needed.
   std::size_t tail_bytes = 0;  ///< How much of the log before the snapshot to load.
+  bool evicted = false;        ///< It is to be reset, and its rows are to be deleted.
 };
 
 /// Loads the replica and durably brings it in line with `order`. A founder founds a group once;

@@ -1,6 +1,8 @@
 #include "strong/host/shard_leader.hpp"
 
+#include "base/check.hpp"
 #include "cluster/administration.hpp"
+#include "raft/quorum.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/host/leader_term.hpp"
 #include "strong/host/shard_rows.hpp"
@@ -8,6 +10,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
 
 namespace ouro::strong {
@@ -22,6 +26,7 @@ constexpr Duration transfer_time_max = std::chrono::milliseconds(1400);
 constexpr Duration transfer_pause = std::chrono::seconds(5);
 constexpr Duration shard_report_time = std::chrono::seconds(2);
 constexpr Duration missing_after = std::chrono::seconds(5);
+constexpr Duration keeps_up_within = std::chrono::seconds(1);
 
 Task<void> send_report(HostContext& host, cluster::CommandBody command) {
   auto proposal = host.parts.administration.carry_out(std::move(command), "a shard's leader",
@@ -37,16 +42,20 @@ ShardLeader::ShardLeader(Replica& replica)
       host_(replica.host()),
       core_(replica.core()),
       term_(core_.term()),
+      first_index_(core_.log().last()),
       began_(host_.now()),
       next_look_(began_),
       next_transfer_(began_),
-      next_report_(began_) {}
+      next_report_(began_) {
+  look_at_disks();
+}
 
 void ShardLeader::stop() {
   if (machine_) std::exchange(machine_, nullptr)->stop();
 }
 
 void ShardLeader::tick() {
+  look_at_disks();
   if (machine_) machine_->machine().tick();
   if (host_.now() < next_look_) return;
   next_look_ = host_.now() + member_look_interval;
@@ -92,6 +101,7 @@ bool ShardLeader::log_control() {
 void ShardLeader::start_machine() {
   const Assignment& assignment = replica_.assignment();
   const AppliedState& applied = replica_.visible();
+  check(!machine_ && applied.term == term_ && applied.control.era != 0 && !applied.control.sealed);
   TermFacts facts{*assignment.name,
                   replica_.id().bucket,
                   replica_.id().shard,
@@ -170,6 +180,26 @@ void ShardLeader::look_at_members() {
   }
 }
 
+void ShardLeader::look_at_disks() {
+  room_ = {};
+  if (host_.full_peers.empty()) return;
+  std::set<NodeId> able{host_.parts.self};
+  for (const auto& [node, progress] : core_.followers()) {
+    const bool needs_snapshot = progress.next() < core_.log().first();
+    if (!progress.forgot && host_.parts.loop.peers().reachable(node) &&
+        (!needs_snapshot || host_.full_peers.contains(node)))
+      able.insert(node);
+  }
+  std::string names;
+  for (const NodeId node :
+       indispensable_full_voters(core_.log().configuration(), able, host_.full_peers))
+    names.append(names.empty() ? "" : ", ").append(name_in_view(*replica_.assignment().view, node));
+  if (!names.empty())
+    room_ =
+        Error{ErrorCode::no_space, "too few replicas of the shard have disk space (full: " + names +
+                                       "); delete keys or add space"};
+}
+
 void ShardLeader::report(bool sealed) {
   const Assignment& assignment = replica_.assignment();
   if (host_.now() < next_report_ || (sealed && assignment.placement->sealed)) return;
@@ -179,15 +209,29 @@ void ShardLeader::report(bool sealed) {
                                   assignment.placement->wanted_at, sealed}));
 }
 
-unsigned ShardLeader::missing_voters() const {
-  const auto is_missing = [this](NodeId node) {
-    if (node == host_.parts.self) return false;
-    const auto seen = caught_up_at_.find(node);
-    return !core_.log().configuration().is_voter(node) ||
-           host_.now() - (seen == caught_up_at_.end() ? began_ : seen->second) >= missing_after;
-  };
-  return static_cast<unsigned>(
-      std::ranges::count_if(replica_.assignment().placement->wanted, is_missing));
+Duration ShardLeader::time_behind(NodeId node) const {
+  const auto seen = caught_up_at_.find(node);
+  return host_.now() - (seen == caught_up_at_.end() ? began_ : seen->second);
+}
+
+std::vector<NodeId> ShardLeader::missing_voters() const {
+  std::vector<NodeId> missing;
+  for (const NodeId node : replica_.assignment().placement->wanted)
+    if (node != host_.parts.self &&
+        (!core_.log().configuration().is_voter(node) || time_behind(node) >= missing_after))
+      missing.push_back(node);
+  return missing;
+}
+
+bool ShardLeader::has_left_behind(NodeId node, raft::Index index) const {
+  const auto follower = core_.followers().find(node);
+  if (follower == core_.followers().end() || time_behind(node) < missing_after ||
+      index < first_index_ || index <= follower->second.match())
+    return false;
+  std::set<NodeId> current{host_.parts.self};
+  for (const auto& [other, progress] : core_.followers())
+    if (time_behind(other) < keeps_up_within) current.insert(other);
+  return raft::is_majority(core_.log().configuration(), current);
 }
 
 }  // namespace ouro::strong

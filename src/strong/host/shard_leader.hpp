@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace ouro::strong {
 
@@ -26,7 +27,12 @@ class ShardLeader {
   /// being given up.
   LeaderTerm* serving_term() const { return draining_ ? nullptr : machine_.get(); }
   /// Wanted voters that do not vote, or have not kept up for some seconds.
-  unsigned missing_voters() const;
+  std::vector<NodeId> missing_voters() const;
+  /// Error no_space while a majority needs a follower whose disk is full.
+  const Status& room() const { return room_; }
+  /// Whether `node` has not kept up for some seconds, while a majority of the others has, and
+  /// entry `index` is of this term and beyond that node's log.
+  bool has_left_behind(NodeId node, raft::Index index) const;
 
  private:
   ControlState wanted_control() const;
@@ -34,6 +40,8 @@ class ShardLeader {
   void start_machine();
   GroupSigns group_signs();
   void look_at_members();
+  void look_at_disks();
+  Duration time_behind(NodeId node) const;
   void drain(NodeId successor);
   void finish_draining();
   void report(bool sealed);
@@ -42,6 +50,7 @@ class ShardLeader {
   HostContext& host_;
   raft::Core& core_;
   const raft::Term term_;
+  const raft::Index first_index_;  // of its term
   const Instant began_;
   std::shared_ptr<LeaderTerm> machine_;
   raft::Index control_index_ = 0;  // of the last control command that it proposed
@@ -55,6 +64,7 @@ class ShardLeader {
   Instant next_look_, next_transfer_, next_report_;
   raft::Index earlier_commit_ = 0;  // at the last look
   std::map<NodeId, Instant> caught_up_at_;
+  Status room_;
 };
 
 }  // namespace ouro::strong

@@ -1,5 +1,7 @@
 #include "strong/host/shard_members.hpp"
 
+#include "raft/quorum.hpp"
+
 #include <algorithm>
 
 namespace ouro::strong {
@@ -60,6 +62,20 @@ MemberStep next_member_step(const GroupSigns& group) {
   step.successor = next_leader(group);
   if (step.successor != raft::no_node) step.kind = MemberStep::Kind::transfer;
   return step;
+}
+
+std::vector<NodeId> indispensable_full_voters(const raft::Configuration& configuration,
+                                              const std::set<NodeId>& able,
+                                              const std::set<NodeId>& full) {
+  std::set<NodeId> with_room;
+  std::vector<NodeId> without;
+  for (const NodeId node : able) {
+    if (!full.contains(node))
+      with_room.insert(node);
+    else if (configuration.is_voter(node))
+      without.push_back(node);
+  }
+  return raft::is_majority(configuration, with_room) ? std::vector<NodeId>() : without;
 }
 
 }  // namespace ouro::strong

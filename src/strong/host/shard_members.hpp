@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace ouro::strong {
@@ -35,5 +36,11 @@ struct MemberStep {
 /// have caught up. Others are removed only when all wanted ones vote. A leader never removes
 /// itself, but transfers its leadership first.
 MemberStep next_member_step(const GroupSigns& group);
+
+/// The voters in `full`, if the voters in `able` are no majority without them. Otherwise none.
+/// `able` are the members that could acknowledge a write, given room for it.
+std::vector<NodeId> indispensable_full_voters(const raft::Configuration& configuration,
+                                              const std::set<NodeId>& able,
+                                              const std::set<NodeId>& full);
 
 }  // namespace ouro::strong

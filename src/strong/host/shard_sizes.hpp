@@ -1,4 +1,4 @@
-// Measures the shards that a loop leads, by reading their rows slowly.
+// Measures the shards that a loop leads or may have to evict, by reading their rows slowly.
 #pragma once
 
 #include "strong/host/replica_set.hpp"

@@ -12,6 +12,9 @@ namespace ouro::strong {
 namespace {
 
 constexpr std::uint8_t shard_wire_version = 1;
+/// Set in the kind of a packet that is followed by a SpaceAdvice.
+constexpr std::uint16_t advice_bit = 0x8000;
+constexpr unsigned sender_declines = 1, sender_is_full = 2;
 
 Message begin_message(ShardMessage kind, const SharedBytes& attachment = {}) {
   Message message;
@@ -60,11 +63,16 @@ bool read_flag(Reader& reader) { return reader.varint_up_to(1) == 1; }
 
 Message to_message(const PacketBundle& bundle) {
   Message message = begin_message(ShardMessage::packets);
-  put_flag(message.meta, bundle.declines);
-  for (const auto& [id, packet] : bundle.packets) {
+  put_varint(message.meta, bundle.full ? sender_is_full : bundle.declines ? sender_declines : 0);
+  for (const auto& [id, packet, advice] : bundle.packets) {
     Message inner = raft::encode_packet(packet);
     put_shard_id(message.meta, id);
-    put_fixed(message.meta, inner.kind);
+    const bool advises = advice != SpaceAdvice();
+    put_fixed(message.meta, static_cast<std::uint16_t>(inner.kind | (advises ? advice_bit : 0)));
+    if (advises) {
+      put_flag(message.meta, advice.only_shrinks);
+      put_varint(message.meta, advice.leader_bytes ? *advice.leader_bytes + 1 : 0);
+    }
     put_sized(message.meta, inner.meta);
     put_varint(message.meta, inner.attachment_size());
     for (SharedBytes& piece : inner.attachment) message.attachment.push_back(std::move(piece));
@@ -76,12 +84,20 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
   Reader reader = open_message(message);
   const SharedBytes data = whole_attachment(message);
   PacketBundle bundle;
-  bundle.declines = read_flag(reader);
+  const std::uint64_t sender = reader.varint_up_to(sender_is_full);
+  bundle.declines = sender >= sender_declines;
+  bundle.full = sender == sender_is_full;
   std::size_t offset = 0;
   while (!reader.finished()) {
     const ShardId id = read_shard_id(reader);
     Message inner;
     inner.kind = reader.fixed<std::uint16_t>();
+    SpaceAdvice advice;
+    if ((inner.kind & advice_bit) != 0) {
+      inner.kind ^= advice_bit;
+      advice.only_shrinks = read_flag(reader);
+      if (const std::uint64_t bytes = reader.varint(); bytes > 0) advice.leader_bytes = bytes - 1;
+    }
     inner.meta = reader.sized();
     const std::size_t size = reader.varint_up_to(data.size() - offset);
     if (!reader.ok()) return std::nullopt;
@@ -90,7 +106,7 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
     std::optional<raft::Packet> packet = raft::decode_packet(from, to, inner);
     // A snapshot is valid only at the end of its stream.
     if (!packet || packet->kind == raft::PacketKind::install_snapshot) return std::nullopt;
-    bundle.packets.push_back({id, std::move(*packet)});
+    bundle.packets.push_back({id, std::move(*packet), advice});
   }
   return bundle;
 }

@@ -28,14 +28,25 @@ constexpr bool is_parked_shard_message(std::uint16_t kind) {
   return kind == static_cast<std::uint16_t>(ShardMessage::call);
 }
 
+/// What a leader tells a replica whose disk is full.
+struct SpaceAdvice {
+  bool only_shrinks = false;  ///< The shard admits no new values, so its log may use the reserve.
+  /// The size of the leader's rows, if the replica has fallen behind and the others keep up.
+  std::optional<std::uint64_t> leader_bytes{};
+
+  bool operator==(const SpaceAdvice&) const = default;
+};
+
 struct ShardPacket {
   ShardId id{};
   raft::Packet packet{};
+  SpaceAdvice advice{};  ///< Needs feature level 3 unless it is empty.
 };
 
 struct PacketBundle {
   bool declines = false;  ///< The sender should not be made a leader.
   std::vector<ShardPacket> packets{};
+  bool full = false;  ///< It declines because its disk is full. Needs feature level 3.
 };
 
 struct ShardCall {
@@ -49,7 +60,7 @@ struct StreamChunk {
   raft::Term term = 0;                ///< The sender's.
   std::uint64_t stream = 0;           ///< Random.
   std::uint64_t sequence = 0;         ///< From 0.
-  SharedBytes rows{};                 ///< A rows command.
+  SharedBytes rows{};                 ///< A rows command. An empty one ends the snapshot's rows.
   std::optional<AppliedState> end{};  ///< In the last chunk: what the rows amount to.
 };
 
@@ -65,7 +76,8 @@ struct ReplicaSurvey {
   bool serves = false;  ///< It leads and accepts requests, or is sealed.
   bool forgot = false;
   raft::Term term = 0;
-  /// The end of its log. If `intact` is false: of the rows that it kept when it lost the log.
+  /// The end of its log, on a follower as far as it is durable. If `intact` is false: of the rows
+  /// that it kept when it lost the log.
   raft::Term last_term = 0;
   raft::Index last = 0;
   bool intact = false;

@@ -1,5 +1,7 @@
 #include "strong/host/snapshot_receiver.hpp"
 
+#include "base/check.hpp"
+#include "kv/flow/governor.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/replica.hpp"
 
@@ -21,18 +23,21 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
       chunk.term < replica_.core().term())
     co_return Error{ErrorCode::stale_epoch, "the replica is in another group or term"};
   if (writing_) co_return Error{ErrorCode::busy, "the replica is writing another chunk"};
-  if (!host.writable && host.writable.error().code == ErrorCode::no_space) co_return host.writable;
+  if (host.is_full()) co_return host.writable;
   if (chunk.sequence == 0) {
     abandon();
-    stream_ = Stream{chunk.stream, 0, ++last_slot_};
+    stream_ = Stream{chunk.stream, 0, ++last_slot_, from, host.now(), host.now()};
+    check(stream_->slot > replica_.visible().slot);
   }
   if (!stream_ || stream_->id != chunk.stream || stream_->next != chunk.sequence)
     co_return Error{ErrorCode::stale_epoch, "the stream was abandoned"};
   engine::Batch batch;
   Status done = stage_rows(batch, slot_prefix(replica_.id(), stream_->slot), chunk.rows);
+  if (batch.empty()) stream_->paced = false;
   if (done && !batch.empty()) {
     writing_ = true;
-    done = co_await write(std::move(batch));
+    if (stream_->paced) co_await host.governor->admit(chunk.rows.size());
+    if (!replica_.is_stopped()) done = co_await write(std::move(batch));
     writing_ = false;
   }
   if (!done || replica_.is_stopped()) {
@@ -41,6 +46,8 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   }
   ++stream_->next;
   stream_->heard = host.now();
+  stream_->bytes += chunk.rows.size();
+  host.counters.snapshot_bytes_received += chunk.rows.size();
   if (chunk.end) install(from, chunk);
   co_return Status();
 }
@@ -83,6 +90,11 @@ void SnapshotReceiver::install(NodeId from, StreamChunk& chunk) {
   if (replica_.core().log().snapshot().state.view() != descriptor.view()) return abandon();
   stream_.reset();
   ++replica_.host().counters.snapshots_received;
+}
+
+std::optional<StreamProgress> SnapshotReceiver::progress() const {
+  if (!stream_) return std::nullopt;
+  return StreamProgress{stream_->from, stream_->bytes, replica_.host().now() - stream_->began};
 }
 
 void SnapshotReceiver::tick() {

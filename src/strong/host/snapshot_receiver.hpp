@@ -3,6 +3,7 @@
 
 #include "runtime/task.hpp"
 #include "strong/host/shard_wire.hpp"
+#include "strong/report.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -22,7 +23,9 @@ class SnapshotReceiver {
   void tick();
   /// The switch to `slot` is durable, so the slots before it can go.
   void switched(RowSlot slot);
-  /// Whether a chunk is being written.
+  /// Nothing unless a stream is open.
+  std::optional<StreamProgress> progress() const;
+  /// Whether a chunk is being written, or waits for its turn.
   bool is_busy() const { return writing_; }
 
  private:
@@ -30,7 +33,10 @@ class SnapshotReceiver {
     std::uint64_t id = 0;
     std::uint64_t next = 0;
     RowSlot slot = 0;
-    Instant heard{};
+    NodeId from{};
+    Instant began{}, heard{};
+    std::uint64_t bytes = 0;
+    bool paced = true;  // until the snapshot's rows end
   };
 
   Task<Status> write(engine::Batch batch);

@@ -1,5 +1,7 @@
 #include "strong/host/snapshot_sender.hpp"
 
+#include "base/check.hpp"
+#include "kv/flow/governor.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "strong/host/replica.hpp"
 #include "strong/host/shard_rows.hpp"
@@ -15,7 +17,8 @@ namespace {
 constexpr unsigned streams_per_host = 2;
 constexpr std::size_t stream_chunk_min = std::size_t{4} << 10;
 constexpr std::size_t stream_chunk_max = std::size_t{1} << 20;
-constexpr Duration stream_chunk_time = std::chrono::seconds(10);
+/// Includes the wait for the receiver's rate limit, which all its transfers share.
+constexpr Duration stream_chunk_time = std::chrono::seconds(60);
 constexpr Duration stream_install_time = std::chrono::seconds(2);
 constexpr Duration stream_failure_pause = std::chrono::milliseconds(500);
 
@@ -79,8 +82,10 @@ class SnapshotSender {
       next = std::move(chunk->next);
       const Status sent = co_await send(std::move(chunk->command));
       if (!sent) co_return sent;
+      if (!next.empty()) co_await host_.governor->admit(chunk_.rows.size());
     } while (!next.empty());
-    co_return Status();
+    // The entries that follow are not paced, or the stream might never overtake the clients.
+    co_return co_await send(empty_rows_command());
   }
 
   Task<Status> send_entries() {
@@ -134,6 +139,7 @@ Task<void> stream_snapshot(std::shared_ptr<Replica> replica, NodeId to, raft::Te
                                      replica->title(), to_integer(to), sent.error().message));
     co_await sleep_until(host.parts.loop.clock(), host.now() + stream_failure_pause);
   }
+  check(host.streams > 0 && replica->pins().contains(to));
   --host.streams;
   replica->pins().erase(to);
   if (sender.leads()) replica->core().snapshot_ended(to, sent.has_value());

@@ -13,6 +13,8 @@ constexpr Duration census_time = std::chrono::seconds(2);
 constexpr Duration suspension_time = std::chrono::seconds(4);
 constexpr Duration announcement_time = std::chrono::seconds(1);
 constexpr Duration admin_poll = std::chrono::milliseconds(50);
+/// A voter lags if it takes longer than this to get what its leader has.
+constexpr Duration lag_tolerance = std::chrono::milliseconds(500);
 
 using NodeReplies = Inbox<std::pair<NodeId, ShardReply>>;
 
@@ -116,8 +118,11 @@ Task<Census> ShardAdmin::take_census(const cluster::StrongBucket& bucket, Instan
   for (const cluster::ShardPlacement& shard : bucket.shards)
     for (const NodeId node : shard.replicas)
       if (node == parts.self || parts.loop.peers().reachable(node)) nodes.insert(node);
-  const Replies replies =
-      co_await ask_all(std::move(nodes), survey_message(bucket.first_era), deadline);
+  return survey_nodes(std::move(nodes), bucket.first_era, deadline);
+}
+
+Task<Census> ShardAdmin::survey_nodes(std::set<NodeId> nodes, Era bucket, Instant deadline) {
+  const Replies replies = co_await ask_all(std::move(nodes), survey_message(bucket), deadline);
   Census census;
   for (const auto& [node, reply] : replies)
     if (reply.result)
@@ -212,11 +217,40 @@ Task<Result<std::vector<ShardStatus>>> ShardAdmin::status(AdminRequest request) 
   const cluster::StrongBucket* const bucket = sharded_bucket(*state, request.bucket);
   if (bucket == nullptr) co_return not_sharded(request.bucket);
   const Census census = co_await take_census(*bucket, soon(request, census_time));
-  std::vector<ShardStatus> shards;
-  shards.reserve(bucket->shards.size());
-  for (unsigned shard = 0; shard < bucket->shards.size(); ++shard)
-    shards.push_back(shard_status(*bucket, shard, census));
-  co_return shards;
+  const Instant enough = soon(request, lag_tolerance);
+  std::vector<ShardStatus> shards(bucket->shards.size());
+  for (Census later;;) {
+    std::set<NodeId> behind;
+    for (unsigned shard = 0; shard < shards.size(); ++shard) {
+      shards[shard] = shard_status(*bucket, shard, census, later);
+      for (const NodeId node : shards[shard].lagging)
+        if (shards[shard].leader && census.contains(node)) behind.insert(node);
+    }
+    if (behind.empty() || closing_ || clock_.now() + admin_poll >= enough) co_return shards;
+    co_await sleep_until(clock_, clock_.now() + admin_poll);
+    Census again = co_await survey_nodes(std::move(behind), bucket->first_era, enough);
+    for (auto& [node, surveys] : again) later[node] = std::move(surveys);
+  }
+}
+
+Task<std::vector<ShardLag>> ShardAdmin::find_lag(CatchUp& wait, Instant deadline,
+                                                 std::stop_token stop) {
+  const std::shared_ptr<const cluster::State> state = administration_.state();
+  std::vector<ShardLag> lags;
+  for (const auto& [name, bucket] : state->strong) {
+    if (awaited_shards(wait, bucket).empty()) continue;
+    if (!closing_ && !stop.stop_requested() && clock_.now() < deadline) {
+      const Instant until = std::min(deadline, clock_.now() + census_time);
+      const Census census = co_await take_census(bucket, until);
+      if (clock_.now() < deadline) follow_catch_up(wait, bucket, census, clock_.now());
+    }
+    for (const unsigned shard : awaited_shards(wait, bucket)) {
+      ShardLag& lag = lags.emplace_back(ShardLag{name, shard});
+      if (const auto since = wait.shards[{bucket.first_era, shard}].leaderless_since)
+        lag.leaderless = clock_.now() - *since;
+    }
+  }
+  co_return lags;
 }
 
 Task<Result<std::vector<unsigned>>> ShardAdmin::recover(AdminRequest request) {

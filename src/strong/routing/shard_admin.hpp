@@ -21,6 +21,8 @@ class ShardAdmin final : public Admin {
                       KeyCheck has_keys) override;
   Task<Status> drop(AdminRequest request) override;
   Task<Result<std::vector<ShardStatus>>> status(AdminRequest request) override;
+  Task<std::vector<ShardLag>> find_lag(CatchUp& wait, Instant deadline,
+                                       std::stop_token stop) override;
   Task<Result<std::vector<unsigned>>> recover(AdminRequest request) override;
   Task<void> close();
 
@@ -31,6 +33,7 @@ class ShardAdmin final : public Admin {
   Task<Replies> ask_all(std::set<NodeId> nodes, Message request, Instant deadline);
   Task<Status> pass_barrier(EpochBarrier barrier, Instant deadline);
   Task<Census> take_census(const cluster::StrongBucket& bucket, Instant deadline);
+  Task<Census> survey_nodes(std::set<NodeId> nodes, Era bucket, Instant deadline);
   Task<Result<Epoch>> activate(const AdminRequest& request, cluster::CreateStrong step,
                                const KeyCheck& has_keys);
   Task<Status> await_leaders(const AdminRequest& request);

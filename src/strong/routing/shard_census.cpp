@@ -26,27 +26,83 @@ auto advancement(const ReplicaSurvey& survey) {
   return std::tuple(survey.intact, survey.group, survey.last_term, survey.last);
 }
 
+struct FoundLeader {
+  NodeId node{};
+  const ReplicaSurvey* survey = nullptr;  ///< Null if there is none.
+};
+
+FoundLeader find_leader(const cluster::ShardPlacement& placement, unsigned shard,
+                        const Census& census) {
+  FoundLeader leader;
+  for (const NodeId node : placement.replicas) {
+    const ReplicaSurvey* const survey = survey_of(census, node, shard);
+    if (survey != nullptr && survey->serves && survey->group == placement.group &&
+        (leader.survey == nullptr || survey->term >= leader.survey->term))
+      leader = {node, survey};
+  }
+  return leader;
+}
+
+LogPosition position_of(const ReplicaSurvey& survey) {
+  return {survey.group, survey.last_term, survey.last};
+}
+
+bool has_reached(const ReplicaSurvey* survey, LogPosition goal) {
+  return survey != nullptr && survey->intact && !survey->forgot && position_of(*survey) >= goal;
+}
+
 }  // namespace
 
-ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard,
-                         const Census& census) {
+ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard, const Census& census,
+                         const Census& later) {
   const cluster::ShardPlacement& placement = bucket.shards[shard];
   ShardStatus status;
   status.shard = shard;
   status.voters = placement.voters;
-  for (const NodeId node : placement.replicas) {
-    const ReplicaSurvey* const survey = survey_of(census, node, shard);
-    if (survey == nullptr || !survey->serves || survey->group != placement.group ||
-        survey->term < status.term.value_or(0))
-      continue;
+  LogPosition goal{placement.group};
+  if (const auto [node, survey] = find_leader(placement, shard, census); survey != nullptr) {
     const raft::Configuration& members = survey->configuration;
     const bool moves = !placement.settled || members.is_joint() || !members.learners.empty();
     status = {shard,          moves ? ShardState::moving : ShardState::ok,
               node,           survey->term,
               members.voters, members.learners,
               survey->bytes,  survey->prepared};
+    goal = position_of(*survey);
   }
+  for (const NodeId node : status.voters)
+    if (!has_reached(survey_of(census, node, shard), goal) &&
+        !has_reached(survey_of(later, node, shard), goal))
+      status.lagging.push_back(node);
   return status;
+}
+
+std::vector<unsigned> awaited_shards(const CatchUp& wait, const cluster::StrongBucket& bucket) {
+  std::vector<unsigned> shards;
+  if (bucket.phase != cluster::StrongPhase::active) return shards;
+  for (unsigned shard = 0; shard < bucket.shards.size(); ++shard) {
+    const auto known = wait.shards.find({bucket.first_era, shard});
+    if (std::ranges::count(bucket.shards[shard].wanted, wait.node) > 0 &&
+        (known == wait.shards.end() || !known->second.done))
+      shards.push_back(shard);
+  }
+  return shards;
+}
+
+void follow_catch_up(CatchUp& wait, const cluster::StrongBucket& bucket, const Census& census,
+                     Instant now) {
+  for (const unsigned shard : awaited_shards(wait, bucket)) {
+    CatchUp::Shard& state = wait.shards[{bucket.first_era, shard}];
+    const ReplicaSurvey* const leader = find_leader(bucket.shards[shard], shard, census).survey;
+    if (leader == nullptr) {
+      state.leaderless_since = state.leaderless_since.value_or(now);
+      continue;
+    }
+    state.leaderless_since.reset();
+    const LogPosition goal = state.goal.value_or(position_of(*leader));
+    state.goal = goal;
+    state.done = leader->configuration.is_voter(wait.node) &&
+                 has_reached(survey_of(census, wait.node, shard), goal);
+  }
 }
 
 Result<std::optional<NodeId>> choose_survivor(const cluster::State& state,

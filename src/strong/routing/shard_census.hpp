@@ -15,7 +15,16 @@ namespace ouro::strong {
 /// The responses of the nodes that answered.
 using Census = std::map<NodeId, std::vector<ReplicaSurvey>>;
 
-ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard, const Census& census);
+/// A follower of a busy shard is always a little behind. It counts as lagging only if it has not
+/// reached the leader's position in `later`, a subsequent census, either.
+ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard, const Census& census,
+                         const Census& later = {});
+
+/// The shards of the bucket that `wait` still waits for.
+std::vector<unsigned> awaited_shards(const CatchUp& wait, const cluster::StrongBucket& bucket);
+/// Updates `wait` with a census of the bucket.
+void follow_catch_up(CatchUp& wait, const cluster::StrongBucket& bucket, const Census& census,
+                     Instant now);
 
 /// The node from which to recover the shard; nothing if a majority of its voters could still
 /// return. That is the most advanced replica, or else a node without any data. Error denied if the

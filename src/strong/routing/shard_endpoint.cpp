@@ -51,6 +51,7 @@ void ShardEndpoint::deliver(NodeId from, PacketBundle bundle) {
     by_loop[loop_of_shard(packet.id, parts_.hosts.size())].packets.push_back(std::move(packet));
   for (auto& [index, part] : by_loop) {
     part.declines = bundle.declines;
+    part.full = bundle.full;
     Host* const host = parts_.hosts[index].get();
     if (index == parts_.index)
       host->deliver(from, std::move(part));

@@ -1,5 +1,7 @@
 #include "api/monitoring/overview/advice.hpp"
 
+#include "api/monitoring/overview/reported_fault.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -152,8 +154,10 @@ class Rules {
       const bool critical = fault.blocks_serving || fault.code == "storage_corrupt" ||
                             fault.code == "certificate_expired";
       const Severity lasting = critical ? Severity::critical : Severity::warning;
-      say(fault.transient ? Severity::info : lasting, fault.code, node.name + " " + fault.text,
-          fault.fix);
+      const std::string text = fault.text.starts_with(about_another_node)
+                                   ? fault.text.substr(about_another_node.size())
+                                   : node.name + " " + fault.text;
+      say(fault.transient ? Severity::info : lasting, fault.code, text, fault.fix);
     }
   }
 

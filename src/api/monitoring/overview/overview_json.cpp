@@ -4,6 +4,7 @@
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
 
 #include <algorithm>
@@ -129,6 +130,9 @@ class Overview {
     for (ring::Arc arc = 0; arc < state.arc_count(); ++arc)
       if (state.change->arcs[arc].phase == cluster::ArcPhase::write_both)
         for (const NodeId node : uncovered(state, lists, arc)) awaited.insert(node);
+    if (cluster::shards_awaited_by_change(state) > 0)
+      for (const cluster::ShardMove& move : cluster::shard_moves(state))
+        awaited.insert(move.to.begin(), move.to.end());
     for (const NodeId node : awaited)
       if (!is_up(node)) now_.change_waits_for.push_back(state.members.at(node).name);
   }

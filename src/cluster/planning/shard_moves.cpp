@@ -1,0 +1,67 @@
+#include "cluster/planning/shard_moves.hpp"
+
+#include "cluster/state/shard_placement.hpp"
+
+#include <algorithm>
+
+namespace ouro::cluster {
+namespace {
+
+std::vector<NodeId> nodes_except(std::vector<NodeId> nodes, const std::vector<NodeId>& others) {
+  std::erase_if(nodes, [&others](NodeId node) { return std::ranges::count(others, node) > 0; });
+  std::ranges::sort(nodes);
+  return nodes;
+}
+
+}  // namespace
+
+std::vector<ShardMove> shard_moves(const State& state) {
+  std::vector<ShardMove> moves;
+  for (const auto& [name, bucket] : state.strong)
+    for (unsigned number = 0; number < bucket.shards.size(); ++number) {
+      const ShardPlacement& shard = bucket.shards[number];
+      if (bucket.phase != StrongPhase::active || shard.settled) continue;
+      moves.push_back({{name, number},
+                       nodes_except(shard.wanted, shard.voters),
+                       nodes_except(shard.voters, shard.wanted)});
+    }
+  return moves;
+}
+
+std::vector<ShardMove> planned_shard_moves(const State& state, const std::vector<NodeId>& target) {
+  if (state.strong.empty()) return {};
+  State trial = state;
+  trial.table = Table{target, seats_after(state)};
+  place_shards(trial, Rebalance::yes);
+  return shard_moves(trial);
+}
+
+std::size_t shards_awaited_by_change(const State& state) {
+  if (!state.change || state.change->bucket) return 0;
+  std::size_t count = 0;
+  for (const auto& [name, bucket] : state.strong)
+    for (const ShardPlacement& shard : bucket.shards) {
+      const bool done = bucket.phase == StrongPhase::dropping ? shard.sealed : shard.settled;
+      if (!done && !has_lost_majority(state, shard)) ++count;
+    }
+  return count;
+}
+
+ShardOutage shard_outage(const State& state, const std::set<NodeId>& down) {
+  const auto is_up = [&](NodeId node) {
+    const Member* const known = member(state, node);
+    return known != nullptr && !known->lost && !down.contains(node);
+  };
+  ShardOutage outage;
+  for (const auto& [name, bucket] : state.strong)
+    for (unsigned number = 0; number < bucket.shards.size(); ++number) {
+      const std::vector<NodeId>& voters = bucket.shards[number].voters;
+      const auto up = static_cast<std::size_t>(std::ranges::count_if(voters, is_up));
+      ++outage.shards;
+      if (up < voters.size()) ++outage.weakened;
+      if (2 * up <= voters.size()) outage.unavailable.push_back({name, number});
+    }
+  return outage;
+}
+
+}  // namespace ouro::cluster

@@ -110,6 +110,16 @@ export interface Change {
   arcs: number;
   phases: Record<Phase, number>;
   waits_for: { node: string; for: string; arcs: number; state: string }[];
+  /** How many shards of strong buckets must still move or be sealed. */
+  waits_for_shards?: number;
+}
+
+export interface ShardMove {
+  bucket: string;
+  shard: number;
+  to: string[];
+  from: string[];
+  bytes: number | null;
 }
 
 export interface Cluster {
@@ -121,6 +131,7 @@ export interface Cluster {
   metadata: { leader: string | null; role: string; term: number; voters: string[]; learners: string[]; problem: string };
   staged: Action[];
   change: Change | null;
+  shard_moves?: ShardMove[];
   audit: { epoch: number; what: string; who: string; at: string }[];
 }
 
@@ -150,6 +161,7 @@ export interface Plan {
 export interface Transfers {
   /** Of the running change, by the node that it comes to. */
   remaining: { arcs: number; bytes: number | null; seconds: number | null; nodes: { node: string; arcs: number; bytes: number | null }[] };
+  shard_moves?: ShardMove[];
 }
 
 /** A document that every member was asked for. */
@@ -161,6 +173,7 @@ export interface NodeDocuments<Own> {
 /** What each node fetches from others. */
 export type Incoming = NodeDocuments<{
   incoming: { arc: number; sources: string[]; keys: number; bytes: number; ms: number; problem: string }[];
+  shards: { bucket: string; shard: number; source: string | null; bytes: number; ms: number }[];
 }>;
 
 export interface HintTarget {

@@ -1,7 +1,7 @@
 // What is on its way between nodes, how long will it take, and what holds it up?
 
 import { post } from '../api/client';
-import type { AntiEntropy, Change, Hints, Incoming, Transfers as Document } from '../api/types';
+import type { AntiEntropy, Change, Hints, Incoming, ShardMove, Transfers as Document } from '../api/types';
 import { bytes, count, duration, listed, plural, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Act, Bar, Panel, Refusal, Sign, Table } from '../parts/basic';
@@ -39,15 +39,43 @@ export function Progress({ change }: { change: Change }) {
           {wait.for === 'data' ? `${wait.node} has ${plural(wait.arcs, 'arc')} to fetch` : `${wait.node} has not confirmed the change of ${plural(wait.arcs, 'arc')}`}{wait.state !== 'alive' && `, and is ${wait.state}`}
         </Sign></p>
       ))}
+      {!!change.waits_for_shards && <p><Sign mood="info">Waiting for {plural(change.waits_for_shards, 'shard')} of strong buckets</Sign></p>}
       <div class="buttons"><Act run={() => post('/v1/cluster/abort', { change: change.id }).then(soon)}>{change.aborting ? 'Resume change' : 'Abort change'}</Act></div>
     </>
+  );
+}
+
+/** Shards that change their voters, and replicas that fetch a snapshot to catch up. */
+function Shards({ moves, incoming }: { moves: ShardMove[]; incoming?: Incoming }) {
+  const id = ({ bucket, shard }: { bucket: string; shard: number }) => `${bucket} ${shard}`;
+  const streams = (incoming?.nodes ?? []).flatMap(({ node, shards = [] }) => shards.map((stream) => ({ to: node, ...stream })));
+  const shards = new Map(moves.map((move) => [id(move), move]));
+  for (const { bucket, shard, to } of streams) {
+    if (!shards.has(id({ bucket, shard }))) shards.set(id({ bucket, shard }), { bucket, shard, to: [to], from: [], bytes: null });
+  }
+  const rows = [...shards.values()].map((move) => ({ ...move, streams: streams.filter((stream) => id(stream) === id(move)) }));
+  return rows.length === 0 ? null : (
+    <Table
+      label="Shard transfers"
+      rows={rows}
+      id={id}
+      columns={[
+        { name: 'Strong bucket', by: (row) => row.bucket, cell: (row) => row.bucket },
+        { name: 'Shard', number: true, by: (row) => row.shard, cell: (row) => row.shard },
+        { name: 'To', cell: (row) => row.to.join(', ') },
+        { name: 'Leaves', cell: (row) => row.from.join(', ') },
+        { name: 'Size', number: true, cell: (row) => (row.bytes === null ? unknown : bytes(row.bytes)) },
+        { name: 'Copied', cell: (row) => row.streams.map((stream) => `${bytes(stream.bytes)} to ${stream.to} in ${duration(stream.ms / 1000)}`).join(', ') || unknown },
+      ]}
+    />
   );
 }
 
 function Moving() {
   const change = cluster.value?.change;
   const { data, problem } = useAsked<Incoming>('/v1/transfers/incoming', 1000);
-  const { remaining } = useAsked<Document>(change ? '/v1/transfers' : null, 1000).data ?? {};
+  const moves = cluster.value?.shard_moves ?? [];
+  const { remaining, shard_moves: measured } = useAsked<Document>(change || moves.length > 0 ? '/v1/transfers' : null, 1000).data ?? {};
   const rows = (data?.nodes ?? []).flatMap(({ node, incoming = [] }) => incoming.map((row) => ({ to: node, ...row })));
   return (
     <Panel title="Rebalancing" wide>
@@ -70,6 +98,7 @@ function Moving() {
           ]}
         />
       )}
+      <Shards moves={moves.length > 0 ? measured ?? moves : []} incoming={data ?? undefined} />
     </Panel>
   );
 }

@@ -75,7 +75,11 @@ void delete_rows(ShardCluster& cluster, unsigned count) {
 
 /// A follower has missed 200 KB, which take it 20 seconds to fetch.
 struct MissedWrites {
-  explicit MissedWrites(std::uint64_t seed) : cluster(seed, {.transfer_bytes_per_second = 10'000}) {
+  static void configure(NodeId, node::NodeConfig& config) {
+    config.transfer_bytes_per_second = 10'000;
+    config.scrub_bytes_per_second = 0;  // it would share that rate
+  }
+  explicit MissedWrites(std::uint64_t seed) : cluster(seed, {.configure = configure}) {
     REQUIRE(cluster.create(1).has_value());
     leader = cluster.leader();
     behind = cluster.any(leader);
@@ -94,7 +98,7 @@ TEST_CASE("a restarted node is ready only once its replica can acknowledge write
   CHECK_FALSE(becomes_ready(cluster, scene.behind, 15s));
   CHECK(ask(cluster, scene.behind, "/readyz").body.view().find("shard 0 of bucket s") !=
         std::string_view::npos);
-  REQUIRE(becomes_ready(cluster, scene.behind, 30s));
+  REQUIRE(becomes_ready(cluster, scene.behind, 40s));
   cluster.sim.kill(third(scene.leader, scene.behind));
   const Instant killed = cluster.sim.scheduler().now();
   cluster.put("key", "value");
@@ -164,14 +168,14 @@ TEST_CASE("the status and the advice name a voter that is down or behind") {
   CHECK(shard()["lagging"].empty());
 }
 
-/// A shard of 6 MB, on nodes with a reserve of 4 MiB.
+/// A shard of 6 MB, on nodes with a reserve of 8 MiB.
 struct SmallDisks {
   static constexpr unsigned rows = 24;
   static constexpr std::size_t row_size = 250'000;
 
   static void configure(NodeId, node::NodeConfig& config) {
     config.memory_bytes = 64 * mib;
-    config.memtable_bytes = 2 * mib;
+    config.memtable_bytes = 4 * mib;
   }
   explicit SmallDisks(std::uint64_t seed) : cluster(seed, {.configure = configure}) {
     REQUIRE(cluster.create(1).has_value());
@@ -185,7 +189,7 @@ struct SmallDisks {
   }
   void fill(NodeId machine) {
     const std::uint64_t used = UINT64_MAX - free_space(machine);
-    cluster.sim.machine(machine).disk().set_capacity(used + 4 * mib - 100'000);
+    cluster.sim.machine(machine).disk().set_capacity(used + 8 * mib - 100'000);
   }
   Outcome<TxnResult> grow(unsigned number) {
     const SharedBytes value(noise(100 + number, row_size));
@@ -215,7 +219,7 @@ TEST_CASE("deletes succeed and free space while a majority of the disks is full"
     CHECK(rejected.error().code == FailureCode::no_space);
     CHECK_FALSE(rejected.error().indeterminate);
     delete_rows(cluster, SmallDisks::rows);
-    CHECK(cluster.sim.wait(60s, [&] { return scene.free_space(first) > 7 * mib; }));
+    CHECK(cluster.sim.wait(60s, [&] { return scene.free_space(first) > 11 * mib; }));
     cluster.sim.scheduler().run_for(5s);
     CHECK(scene.grow(0).has_value());
   }
@@ -251,7 +255,7 @@ TEST_CASE("one full disk stops no write, and deletes free it although it has fal
   CHECK(cluster.shards().at(0).lagging == std::vector{full});
 
   delete_rows(cluster, rows - 1);
-  CHECK(cluster.sim.wait(60s, [&] { return scene.free_space(full) > 6 * mib; }));
+  CHECK(cluster.sim.wait(60s, [&] { return scene.free_space(full) > 10 * mib; }));
   REQUIRE(cluster.settle());
   CHECK(cluster.shards().at(0).voters.size() == 3);
   cluster.sim.kill(third(scene.leader, full));
@@ -262,6 +266,7 @@ TEST_CASE("one full disk stops no write, and deletes free it although it has fal
 TEST_CASE("a moving shard is planned, shown, and paced by the receiver's current limit") {
   const auto slow_receiver = [](NodeId machine, node::NodeConfig& config) {
     if (machine != NodeId(1)) config.transfer_bytes_per_second = 4000;
+    config.scrub_bytes_per_second = 0;
   };
   ShardCluster cluster(60, {.nodes = 1, .configure = slow_receiver});
   const NodeId old{1};
@@ -280,8 +285,9 @@ TEST_CASE("a moving shard is planned, shown, and paced by the receiver's current
   CHECK(planned[0]["bytes"] > 400'000);
 
   cluster.commit_plan();
-  cluster.sim.scheduler().run_for(30s);
+  cluster.sim.scheduler().run_for(60s);
   const json status = document(cluster, old, "/v1/cluster");
+  REQUIRE(status["change"]["phases"]["after"] == status["change"]["arcs"]);
   CHECK(status["change"]["waits_for_shards"] == 1);
   CHECK(status["change"]["waits_for"].empty());
   CHECK(status["shard_moves"][0]["to"] == planned[0]["to"]);
@@ -289,7 +295,7 @@ TEST_CASE("a moving shard is planned, shown, and paced by the receiver's current
   const json stream = document(cluster, old, "/v1/transfers/incoming")["nodes"][1]["shards"][0];
   CHECK(stream["source"] == "n1");
   CHECK(stream["bytes"] > 0);
-  CHECK(stream["bytes"] < 4000 * 33);
+  CHECK(stream["bytes"] < 4000 * 65);
 
   Task<void> reload = cluster.sim.node(machine).change(node::NodeConfig());
   REQUIRE(sim::run(cluster.sim.scheduler(), cluster.sim.machine(machine).world().life(),

@@ -32,14 +32,6 @@ TEST_CASE("an empty record clears the last backup, also in snapshots") {
   CHECK_FALSE(decode_state(encode_state(state))->last_backup.has_value());
 }
 
-TEST_CASE("a partial backup does not replace a full one") {
-  State state = founded(3);
-  done(state, backup_to("/a"));
-  RecordBackup partial = backup_to("/a", 30);
-  partial.backup.partial = true;
-  CHECK(refused(state, partial).code == ErrorCode::invalid_argument);
-}
-
 TEST_CASE("a malformed backup record is rejected without quoting it") {
   State state = founded(3);
   for (const char* destination : {"", "/secret\n", "/secret\x1b[2J", "/secret\xc2\x9b",

@@ -60,7 +60,7 @@ std::vector<CommandBody> every_command() {
           ReportShard{"b", 3, 7, 300, true},
           RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
           RaiseEra{900, "b"},
-          RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4, true}}};
+          RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4}}};
 }
 
 State busy_state() {

@@ -161,7 +161,7 @@ class Commands {
   CommandBody any_backup() {
     if (random_.one_in(4)) return RecordBackup();
     return RecordBackup{{std::string(random_.below(4), 'i'), "/backups", random_.below(2),
-                         random_.below(4), random_.next(), random_.next(), random_.one_in(8)}};
+                         random_.below(4), random_.next(), random_.next()}};
   }
   CommandBody any_register(const State& state, NodeId node) {
     const Member* known = member(state, node);

@@ -119,6 +119,18 @@ TEST_CASE("after a reboot an overdue key is unavailable until the wall clock is 
   CHECK(ttl_of(bucket, "new") == 180);
 }
 
+TEST_CASE("a gap of less than a second makes no key unavailable") {
+  FakeBucket bucket(1);
+  put_for(bucket, "key", 1);
+  bucket.around.wall_steady = false;
+  bucket.restart(0, 300ms);
+  bucket.advance(900ms);
+  CHECK(bucket.read("key") == "value");
+  CHECK(state_of(bucket.start(0, CutCall{{}, {0}})) == "ok");
+  bucket.advance(150ms);
+  CHECK(bucket.read("key") == "absent");
+}
+
 TEST_CASE("a short error of the wall clock destroys no key") {
   for (const Duration error : {Duration(24h), Duration(-24h)}) {
     FakeBucket bucket(1, false, {.boot = 7});

@@ -44,8 +44,6 @@ Status check_backup_record(const BackupRecord& backup) {
     return invalid("the backup's destination must not contain credentials");
   if (backup.finished_us < backup.started_us)
     return invalid("the backup cannot finish before it starts");
-  // There is one record, so a partial backup would hide that full ones have stopped.
-  if (backup.partial) return invalid("only a backup of all buckets is recorded");
   return {};
 }
 

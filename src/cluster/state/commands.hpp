@@ -238,7 +238,7 @@ struct RaiseEra {
   std::string bucket{};  ///< If not empty: this bucket takes such an era, unless it has one.
 };
 
-/// Replaces State::last_backup.
+/// Replaces State::last_backup. An empty record clears it.
 struct RecordBackup {
   BackupRecord backup{};
 };

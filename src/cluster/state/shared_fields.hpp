@@ -66,7 +66,6 @@ void backup_record_fields(Io& io, Value& backup) {
   io.number(backup.finished_us);
   io.number(backup.keys);
   io.number(backup.bytes);
-  io.number(backup.partial, 1);
 }
 
 }  // namespace ouro::cluster

@@ -193,7 +193,6 @@ struct BackupRecord {
   std::uint64_t finished_us = 0;
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
-  bool partial = false;  ///< It covers selected buckets only.
 
   bool operator==(const BackupRecord&) const = default;
 };

@@ -16,7 +16,7 @@
 
 namespace ouro::strong {
 
-/// Issues revisions, keeps shard time, logs writes and overlays them on the applied rows.
+/// Issues revisions, keeps the two times, logs writes and overlays them on the applied rows.
 class Journal {
  public:
   struct PendingRow {
@@ -37,8 +37,9 @@ class Journal {
   /// The serving time of the last write.
   ShardTime stamp() const { return state_.time; }
   ShardTime key_time() const { return clock_.key_time(host_.now(), host_.served()); }
-  /// See ShardClock::lead().
+  /// See ShardClock.
   ShardTime lead() const { return clock_.lead(); }
+  ShardTime doubt() const { return clock_.doubt(); }
   /// Takes in the wall time. Writes do that by themselves.
   void observe_time();
   /// The anchor of key time has changed since the last write.

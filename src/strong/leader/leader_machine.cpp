@@ -164,7 +164,7 @@ class LeaderMachine final : public ShardMachine {
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
     sweeper_.expire(key_time);
-    if (term_.journal.extended()) call.arrived = key_time + term_.journal.lead();
+    if (term_.journal.extended()) call.arrived = key_time + term_.journal.doubt();
     std::visit([this, call](auto& each) { handle(call, each); }, request);
   }
 

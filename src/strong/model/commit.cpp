@@ -8,8 +8,8 @@
 namespace ouro::strong {
 namespace {
 
-/// About a second of attempts. That covers the doubt after an election; after a longer outage the
-/// client should learn of it.
+/// About a second of attempts. That covers a new leader's first scan for expired keys; the client
+/// should learn of a longer wait.
 constexpr unsigned overdue_attempts_max = 40;
 
 void append_events(const EventRow& events, const ValueRow& values, StateRow& state, Alarms& alarms,

@@ -63,6 +63,8 @@ bool ShardClock::follow_wall(Instant now, std::int64_t origin) {
   return moves;
 }
 
+ShardTime ShardClock::doubt() const { return lead_ > wall_tolerance_ms ? lead_ : 0; }
+
 ShardTime ShardClock::serving_time(Duration served) const {
   return serving_base_ + static_cast<ShardTime>(whole_ms(served));
 }

@@ -33,6 +33,9 @@ class ShardClock {
   /// How far the wall clock is ahead of key time while that is unsettled; otherwise 0. TTLs start
   /// so much later, because key time may still jump.
   ShardTime lead() const { return lead_; }
+  /// Keys that expire within this time after key_time() are overdue. It is the lead, unless that is
+  /// no more than correct clocks may differ, as after an ordinary election.
+  ShardTime doubt() const;
 
   /// Sets the times of a write.
   void stamp(StateRow& state, Instant now, Duration served) const;

@@ -90,8 +90,7 @@ int run_keygen(const EncryptionArguments& arguments) {
     say("if this is the cluster's master key file, copy it over the key file of every node and "
         "over any nodes/NAME/master.key, then run `ouro encryption rewrite` to move existing files "
         "to the new key. If it is a backup's key file, do not copy it to the nodes: the next "
-        "backup "
-        "uses the new key");
+        "backup uses the new key");
   return done;
 }
 

@@ -16,6 +16,18 @@ constexpr std::size_t ended_leases_max = 16'384;
 
 }  // namespace
 
+Outcome<EndedLeases> find_ended_leases(const TermContext& term, EndedCall request) {
+  EndedLeases ended;
+  if (request.range)
+    ended = {term.leases.ended_in(*request.range),
+             first_revision(term.journal.position().recovered_era)};
+  else
+    ended.ids = term.leases.ended_among(std::move(request.leases));
+  if (ended.ids.size() <= ended_leases_max) return ended;
+  return Failure{FailureCode::overloaded,
+                 "the keys of many ended leases are still being deleted; retry shortly"};
+}
+
 void LeaseServer::start() {
   const Revision recovered = first_revision(term_.journal.position().recovered_era);
   std::vector<Revision> outdated;
@@ -124,19 +136,11 @@ void LeaseServer::list(CallHandle call, const LocksCall& request) {
 }
 
 void LeaseServer::ended(CallHandle call, EndedCall request) {
-  EndedLeases ended;
-  if (request.range)
-    ended = {term_.leases.ended_in(*request.range),
-             first_revision(term_.journal.position().recovered_era)};
-  else
-    ended.ids = term_.leases.ended_among(std::move(request.leases));
-  if (ended.ids.size() > ended_leases_max)
-    return term_.calls.respond(
-        call, Failure{FailureCode::overloaded,
-                      "the keys of many ended leases are still being deleted; retry shortly"});
+  Outcome<EndedLeases> ended = find_ended_leases(term_, std::move(request));
+  if (!ended) return term_.calls.respond(call, ended.error());
   // If none has ended, the response depends on no pending write.
-  const Ticket seen = ended.ids.empty() ? 0 : term_.journal.last();
-  term_.calls.respond_read(call, seen, std::move(ended));
+  const Ticket seen = ended->ids.empty() ? 0 : term_.journal.last();
+  term_.calls.respond_read(call, seen, std::move(*ended));
 }
 
 void LeaseServer::expire() {

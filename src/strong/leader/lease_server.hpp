@@ -10,6 +10,9 @@
 
 namespace ouro::strong {
 
+/// In shard 0, including pending writes. The caller must confirm the leadership and their commit.
+Outcome<EndedLeases> find_ended_leases(const TermContext& term, EndedCall request);
+
 /// Lease and lock rows are never held, so every request is decided at once. One write ends a lease
 /// and frees its places. Its keys do not exist from then on, because whatever reads one asks here;
 /// their rows are deleted afterwards.

@@ -1,6 +1,7 @@
 #include "strong/leader/read_coordinator.hpp"
 
 #include "strong/leader/coordinator.hpp"
+#include "strong/leader/lease_server.hpp"
 #include "strong/model/evaluate.hpp"
 
 #include <algorithm>
@@ -69,6 +70,15 @@ void ReadCoordinator::ask_for_leases(const Shared& reading) {
   const EndedCall request{leases_named_by(reading->reads), reading->range};
   if (!term_.journal.extended() || (request.leases.empty() && !request.range))
     return release_all(reading);
+  // If this very term holds shard 0, the release of that hold confirms what it knows.
+  const UniqueId& first = reading->held[0].hold;
+  const TermFacts& facts = term_.host.facts();
+  if (first.shard == 0 && facts.shard == 0 && first.era == facts.era && first.term == facts.term) {
+    Outcome<EndedLeases> ended = find_ended_leases(term_, request);
+    if (!ended) return give_up(reading, ended.error());
+    reading->ended = std::move(*ended);
+    return release_all(reading);
+  }
   const bool needed = !request.range || reading->plan.shards[0].shard == 0;
   Instant deadline = reading->call.deadline;
   if (!needed) deadline = std::min(deadline, term_.host.now() + optional_lease_timeout);

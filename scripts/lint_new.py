@@ -62,6 +62,8 @@ class ClangTidy:
             unit = (build / entry["file"]).resolve()
             parts = UNITY_INCLUDE.findall(unit.read_text()) if "-unity" in unit.name else [str(unit)]
             flags = tuple(word for word in shlex.split(entry["command"]) if word.startswith(("-D", "-I", "-isystem")))
+            # Each fuzz target renames its entry point, and files of several targets can share a unit.
+            flags = tuple(flag for flag in flags if not flag.startswith("-DLLVMFuzzerTestOneInput="))
             self.flags.update({pathlib.Path(part).resolve(): flags for part in parts})
 
     def marker(self, name: str) -> pathlib.Path:

@@ -144,8 +144,9 @@ TEST_CASE("If-Fence names one lock and one token") {
 
 TEST_CASE("the name in If-Fence may itself end like a token") {
   const std::string name = "a/b:0000100000000001", token = "0000100000000002";
-  for (const std::string& text : {name + ":" + token, "lock=" + name + ";token=" + token,
-                                  "token=" + token + ";lock=" + name}) {
+  const std::vector texts{name + ":" + token, "lock=" + name + ";token=" + token,
+                          "token=" + token + ";lock=" + name};
+  for (const std::string& text : texts) {
     const strong::Fence fence = accepted(parse_fence(text));
     CHECK((fence.lock == name && fence.token == 0x100000000002));
   }

@@ -318,7 +318,11 @@ void run_seeds(const CampaignOptions& work, Topology topology, Outages outages =
     if (!findings.violations.empty()) ++failed;
   }
   if (replay) std::cout << checks.summary();
-  if (first == 1 && count >= usual.seeds && failed == 0) CHECK(checks.missing(usual.checks) == "");
+  if (first == 1 && count >= usual.seeds && failed == 0) {
+    const std::string missing = checks.missing(usual.checks);
+    CAPTURE(missing);
+    CHECK(missing.empty());
+  }
   if (count < 25 * static_cast<unsigned>(outages)) return;
   const std::string shortcomings = Outage::shortcomings(checks, true);
   INFO(shortcomings);

@@ -253,7 +253,8 @@ class StrongPhaseRun {
     for (const std::string& key : keys) demand(request("PUT", "kv", "/" + key, "x"));
     const std::string lease = grant(600);
     const std::vector<NodeId>& nodes = cluster_.nodes();
-    const std::uint64_t subset = 1 + random_.below((std::uint64_t{1} << nodes.size()) - 1);
+    const std::uint64_t all = (std::uint64_t{1} << nodes.size()) - 1;
+    const std::uint64_t subset = 1 + random_.below(all);
     for (std::size_t index = 0; index < nodes.size(); ++index)
       if ((subset >> index & 1) != 0) fill(nodes[index]);
     pass(2s);
@@ -263,10 +264,13 @@ class StrongPhaseRun {
     while (written < 12 && ask(large, 1s).status / 100 == 2) ++written;
     note(std::to_string(written) + " large values were written");
     pass(2s);
-    expect(ask(request("PUT", "leases", "/" + lease), 8s), {200}, "full disks allow renewals");
-    for (const std::string& key : keys)
-      expect(ask(request("DELETE", "kv", "/" + key), 8s), {204, 404}, "full disks allow deletes");
-    expect(ask(request("GET", "kv", "?prefix=probe/"), 8s), {200}, "full disks allow scans");
+    // Below feature level 3 a leader does not learn that its followers are full.
+    if (parts_.at_level_3 || subset == all) {
+      expect(ask(request("PUT", "leases", "/" + lease), 8s), {200}, "full disks allow renewals");
+      for (const std::string& key : keys)
+        expect(ask(request("DELETE", "kv", "/" + key), 8s), {204, 404}, "full disks allow deletes");
+      expect(ask(request("GET", "kv", "?prefix=probe/"), 8s), {200}, "full disks allow scans");
+    }
     for (const NodeId node : nodes) cluster_.machine(node).disk().set_capacity(UINT64_MAX);
     note("all disks have room");
     pass(2s);

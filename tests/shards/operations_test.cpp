@@ -298,8 +298,9 @@ TEST_CASE("a moving shard is planned, shown, and paced by the receiver's current
   CHECK(stream["bytes"] < 4000 * 65);
 
   Task<void> reload = cluster.sim.node(machine).change(node::NodeConfig());
-  REQUIRE(sim::run(cluster.sim.scheduler(), cluster.sim.machine(machine).world().life(),
-                   std::move(reload), 10s));
+  const auto reloaded = sim::run(
+      cluster.sim.scheduler(), cluster.sim.machine(machine).world().life(), std::move(reload), 10s);
+  REQUIRE(reloaded);
   CHECK(cluster.sim.wait(15s, [&] { return !cluster.sim.state(machine)->change; }));
 }
 

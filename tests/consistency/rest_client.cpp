@@ -72,11 +72,15 @@ Task<RestResponse> RestClient::send_until_answered(RestRequest request) {
   co_return response;
 }
 
-Task<std::optional<Values>> RestClient::snapshot(std::string prefix) {
+Task<std::optional<Values>> RestClient::snapshot(std::string prefix, Duration retry_until) {
   const std::string first = "?snapshot=1&values=1&limit=6&prefix=" + prefix;
   Values values;
   for (std::string query = first;;) {
     const RestResponse response = co_await send(request("GET", "kv", query));
+    if (!response.delivered && transport_.elapsed() < retry_until) {
+      co_await transport_.delay(10ms);
+      continue;
+    }
     if (!has_status(response, {200, 410}) || response.status == 410) co_return std::nullopt;
     const Json page = Json::parse(response.body);
     for (const Json& item : page.at("items"))
@@ -90,7 +94,7 @@ Task<std::optional<Values>> RestClient::snapshot(std::string prefix) {
 Task<Values> RestClient::final_snapshot(std::string prefix) {
   const Duration end = recovery_deadline();
   while (transport_.elapsed() < end) {
-    std::optional<Values> values = co_await snapshot(prefix);
+    std::optional<Values> values = co_await snapshot(prefix, end);
     if (values) co_return *std::move(values);
     co_await transport_.delay(200ms);
   }

@@ -44,7 +44,8 @@ class RestClient {
   /// Retries for two minutes; for a healthy cluster, so running out of time is a violation.
   Task<RestResponse> send_until_answered(RestRequest request);
   /// The keys with a prefix in one cut, read in small pages. Nothing if a page failed.
-  Task<std::optional<Values>> snapshot(std::string prefix);
+  /// Until `retry_until`, a page that reached no node is requested again.
+  Task<std::optional<Values>> snapshot(std::string prefix, Duration retry_until = {});
   Task<Values> final_snapshot(std::string prefix);
 
   /// Whether the response has one of the statuses. Any other below 500 is a violation.

@@ -39,7 +39,7 @@ class Machine {
   bool running() const { return world_ != nullptr && !scheduler_.is_dead(world_->life()); }
   /// How often it was booted.
   unsigned boots() const { return boots_; }
-  /// Names the monotonic clock, which runs on across kill() and starts anew after power_loss().
+  /// Names the monotonic clock, which continues across kill() and restarts after power_loss().
   /// Never 0.
   std::uint64_t clock_id() const { return clock_id_; }
 

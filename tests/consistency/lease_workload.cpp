@@ -53,7 +53,7 @@ class LeaseWorkload final : public Workload {
     Duration renewed{};  // when the last successful grant or renewal was sent
     bool locked = false;
     bool revoking = false;
-    bool claimed = false;             // its further key may have been created anew
+    bool claimed = false;             // its further key may have been created again
     std::optional<Duration> ended{};  // when a client first saw a sign of it
     bool deleted = false;             // a revocation has returned at level 2
 

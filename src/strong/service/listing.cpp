@@ -45,7 +45,7 @@ std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, c
   return calls;
 }
 
-/// Lets the shards give a finished cut up first. It stays for now, for a repeat of the last page.
+/// Marks a finished cut to be evicted first. It is kept so that the last page can be repeated.
 void release_cut(ShardClient& client, const BucketRoute& route, const List& list,
                  const Cursor& cursor) {
   if (!route.extended) return;

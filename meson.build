@@ -10,7 +10,9 @@ project('ouro', 'cpp',
 # Every translation unit must agree on these (one definition rule), so they are project-wide.
 add_project_arguments(
   '-DBOOST_ASIO_SEPARATE_COMPILATION', '-DBOOST_BEAST_SEPARATE_COMPILATION',
-  '-DBOOST_ASIO_NO_DEPRECATED', '-DBOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE=16', language: 'cpp')
+  '-DBOOST_ASIO_NO_DEPRECATED', '-DBOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE=16',
+  # Asio's search for a cached coroutine frame of the right size takes longer than the allocator.
+  '-DBOOST_ASIO_DISABLE_AWAITABLE_FRAME_RECYCLING', language: 'cpp')
 
 compiler = meson.get_compiler('cpp')
 add_project_arguments(compiler.get_supported_arguments(

@@ -30,6 +30,9 @@ class Batch {
   void put(TableId table, std::string_view key, std::span<const SharedBytes> pieces);
   void remove(TableId table, std::string_view key);
 
+  /// Makes room for changes of so many bytes in all, without those of large pieces.
+  void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
+
   bool empty() const noexcept { return count_ == 0; }
   /// Changes.
   std::size_t count() const noexcept { return count_; }

@@ -20,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::engine {
@@ -205,6 +206,13 @@ class Db {
 
   virtual Pressure pressure() const = 0;
   virtual Stats stats() const = 0;
+
+  /// As commit(), but the batch may stay in the queue until start_commits() is called. The batches
+  /// that a thread enqueues before that call thus share one write and one sync.
+  [[nodiscard]] virtual Status enqueue(Batch batch, Durability durability, CommitDone done) {
+    return commit(std::move(batch), durability, std::move(done));
+  }
+  virtual void start_commits() {}
 };
 
 }  // namespace ouro::engine

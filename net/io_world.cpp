@@ -66,8 +66,10 @@ IoWorld::IoWorld(const IoWorldOptions& options)
     transport(index).hand_control_to(control_transport());
   }
   for (const auto& loop : loops_)
-    for (const auto& other : loops_)
+    for (const auto& other : loops_) {
+      loop->transport().add_data_loop(other->transport());
       if (loop != other) loop->transport().tell_arrivals_to(other->transport());
+    }
 }
 
 // A coroutine of one loop may wait for another's: no loop may be gone while another still has any.

@@ -7,7 +7,7 @@ net_units = {
     'disk/posix_file_system.cpp',
     'os/fault_guard.cpp',
     'os/file_limit.cpp',
-    'os/io_clock.cpp',
+    'os/io_clock.cpp', 'os/timer_queue.cpp',
     'os/machine_limits.cpp',
     'os/process_resources.cpp',
     'os/secret_file.cpp',

@@ -1,14 +1,16 @@
 // Time as a node sees it, and the one way a node waits.
 //
 // Production reads the system's clocks; the simulator invents time. Every wait in src/ comes down
-// to Timer::wait_until, so whoever implements Clock decides all there is to decide about when.
+// to a Timer, so whoever implements Clock decides all there is to decide about when.
 #pragma once
 
+#include "base/function.hpp"
 #include "runtime/task.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 namespace ouro {
 
@@ -30,6 +32,12 @@ class Timer {
 
   /// Completes at `due` or at the next wake(), whichever comes first. One waiter at a time.
   virtual Task<void> wait_until(Instant due) = 0;
+
+  /// The same wait without a coroutine. `done` is never called inside a call of this timer, and is
+  /// dropped if the timer is destroyed or set again first.
+  virtual void call_at(Instant due, UniqueFunction<void()> done) = 0;
+  /// Calls `done` after the work that the loop has ready now.
+  void call_soon(UniqueFunction<void()> done) { call_at(Instant::min(), std::move(done)); }
 
   /// Ends the present wait, if there is one. Does not count towards a later wait.
   virtual void wake() = 0;

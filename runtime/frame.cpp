@@ -33,7 +33,7 @@ std::string encode_hello(const Hello& hello) {
   put_fixed(out, hello.version_min);
   put_fixed(out, hello.version_max);
   put_fixed(out, static_cast<std::uint8_t>(hello.lane));
-  put_fixed(out, std::uint8_t{0});
+  put_fixed(out, hello.loop_position);
   put_fixed(out, hello.cluster);
   put_fixed(out, to_integer(hello.node));
   put_fixed(out, hello.boot);
@@ -48,7 +48,7 @@ Result<Hello> decode_hello(std::string_view bytes) {
   hello.version_min = reader.fixed<std::uint8_t>();
   hello.version_max = reader.fixed<std::uint8_t>();
   const auto lane = reader.fixed<std::uint8_t>();
-  reader.fixed<std::uint8_t>();  // free for later use, so not looked at
+  hello.loop_position = reader.fixed<std::uint8_t>();
   hello.cluster = reader.fixed<std::uint64_t>();
   hello.node = NodeId(reader.fixed<std::uint32_t>());
   hello.boot = reader.fixed<std::uint32_t>();
@@ -81,16 +81,21 @@ void append_frame_start(std::string& out, const FrameHeader& header, const Messa
   const std::size_t attachment_size = message.attachment_size();
   check(message.meta.size() <= meta_size_max);
   check(attachment_size <= attachment_size_max);
-  const std::size_t start = out.size();
-  put_fixed(out, static_cast<std::uint32_t>(message.meta.size()));
-  put_fixed(out, static_cast<std::uint32_t>(attachment_size));
-  put_fixed(out, header.stream);
-  put_fixed(out, header.deadline_ms);
-  put_fixed(out, message.kind);
-  put_fixed(out, static_cast<std::uint8_t>(header.type));
-  put_fixed(out, std::uint8_t{0});
-  put_fixed(out, start_checksum(std::string_view(out).substr(start), message.meta));
-  out += message.meta;
+  std::array<char, frame_header_size> bytes{};
+  char* at = bytes.data();
+  const auto put = [&at](auto number) {
+    store_fixed(at, number);
+    at += sizeof number;
+  };
+  put(static_cast<std::uint32_t>(message.meta.size()));
+  put(static_cast<std::uint32_t>(attachment_size));
+  put(header.stream);
+  put(header.deadline_ms);
+  put(message.kind);
+  put(static_cast<std::uint8_t>(header.type));
+  put(std::uint8_t{0});
+  put(start_checksum({bytes.data(), bytes.size()}, message.meta));
+  out.append(bytes.data(), bytes.size()).append(message.meta);
 }
 
 void set_deadline(char* frame_start, std::uint32_t deadline_ms) {

@@ -21,8 +21,8 @@ constexpr std::uint8_t wire_version_min = 1;
 constexpr std::uint8_t wire_version_max = 1;
 
 /// The first bytes each side sends on a new connection, in a layout that never changes:
-/// magic "OURO", u8 wire version min, u8 max, u8 lane, u8 zero, u64 cluster id, u32 node id, u32
-/// boot, u64 checksum (hash64 of the bytes before it).
+/// magic "OURO", u8 wire version min, u8 max, u8 lane, u8 loop position, u64 cluster id, u32 node
+/// id, u32 boot, u64 checksum (hash64 of the bytes before it).
 struct Hello {
   std::uint64_t cluster = 0;
   NodeId node{};
@@ -30,6 +30,7 @@ struct Hello {
   PeerLane lane = PeerLane::foreground;
   std::uint8_t version_min = wire_version_min;
   std::uint8_t version_max = wire_version_max;
+  std::uint8_t loop_position = 0;  ///< Of the dialling loop, from feature level 3 on; 0: unknown.
 };
 constexpr std::size_t hello_size = 32;
 

@@ -7,6 +7,8 @@
 namespace ouro {
 namespace {
 
+constexpr std::size_t loop_positions = 255;
+
 std::string number(NodeId id) { return std::to_string(to_integer(id)); }
 
 /// A cluster id as it is written everywhere: 16 hexadecimal digits.
@@ -34,6 +36,14 @@ Hello hello_of(const PeerIdentity& own, PeerLane lane) {
 }
 
 bool is_stranger(const Hello& hello) { return hello.cluster == 0 && hello.node == NodeId{0}; }
+
+std::uint8_t loop_position(std::size_t index, std::size_t count) {
+  return static_cast<std::uint8_t>(1 + (2 * index + 1) * loop_positions / (2 * count));
+}
+
+std::size_t loop_at(std::uint8_t position, std::size_t count) {
+  return (2 * std::size_t{position} - 1) * count / (2 * loop_positions);
+}
 
 Hello refusal(const PeerIdentity& own, PeerLane lane) {
   Hello hello = hello_of(own, lane);

@@ -10,6 +10,7 @@
 #include "runtime/peers.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
@@ -23,6 +24,12 @@ constexpr PeerIdentity unadmitted_identity{0, NodeId{0xffffffff}, 0};
 /// What a node says of itself. Without an identity (cluster and node 0) it is a stranger's.
 Hello hello_of(const PeerIdentity& own, PeerLane lane);
 bool is_stranger(const Hello& hello);
+
+/// Where the middle of loop `index` of `count` lies in the ring, from 1 to 255. Each loop has a
+/// contiguous range of the ring, so this also names the nearest loop of a node with another count.
+std::uint8_t loop_position(std::size_t index, std::size_t count);
+/// The loop of `count` at `position`, which is not 0.
+std::size_t loop_at(std::uint8_t position, std::size_t count);
 
 /// What a node answers to somebody who is well-behaved but whom it does not let in: its own Hello
 /// without its node id, so that the other side takes it for a refusal and not for a lost

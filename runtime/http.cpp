@@ -1,5 +1,7 @@
 #include "runtime/http.hpp"
 
+#include "runtime/coroutine.hpp"
+
 #include <algorithm>
 
 namespace ouro {
@@ -18,6 +20,21 @@ std::string_view HttpHead::field(std::string_view name) const {
   for (const auto& [field_name, value] : fields)
     if (same_name(field_name, name)) return value;
   return {};
+}
+
+Continuation HttpHandler::start(HttpRequest& request, HttpResponse& response) {
+  return respond_later(answer(request), response);
+}
+
+Task<HttpResponse> HttpHandler::answer_by_start(HttpRequest& request) {
+  HttpResponse response;
+  Continuation rest = start(request, response);
+  if (rest.valid()) co_await std::move(rest);
+  co_return response;
+}
+
+Continuation respond_later(Task<HttpResponse> answer, HttpResponse& response) {
+  response = co_await std::move(answer);
 }
 
 }  // namespace ouro

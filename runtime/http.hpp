@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/http_fields.hpp"
 #include "runtime/task.hpp"
 
 #include <cstdint>
@@ -82,8 +83,7 @@ class HttpBodySource {
 
 struct HttpResponse {
   unsigned status = 200;
-  std::vector<std::pair<std::string, std::string>>
-      fields;  ///< Without Content-Length, Date, Connection.
+  HttpFields fields;  ///< Without Content-Length, Date, Connection.
   /// More fields, as they go over the wire: "Name: value\r\n" each, of static storage. For those
   /// that every answer has, which then cost nothing to make.
   std::string_view fixed_fields{};
@@ -95,9 +95,7 @@ struct HttpResponse {
   /// Makes the body in place of `body`; its length is not announced.
   std::shared_ptr<HttpBodySource> stream{};
 
-  void set(std::string name, std::string value) {
-    fields.emplace_back(std::move(name), std::move(value));
-  }
+  void set(std::string_view name, std::string_view value) { fields.add(name, value); }
 };
 
 /// Answers requests. Called on the event loop of the connection.
@@ -130,9 +128,19 @@ class HttpHandler {
   /// The answer to a whole request. `request` lives until the task has ended.
   virtual Task<HttpResponse> answer(HttpRequest& request) = 0;
 
+  /// The same, as the server calls it. A handler that can respond without waiting overrides this,
+  /// and implements answer() with answer_by_start().
+  virtual Continuation start(HttpRequest& request, HttpResponse& response);
+
   /// The answer to what could not be read as a request, or was too large or too slow: `status` and
   /// a sentence that says what was wrong. The connection is closed after it.
   virtual HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) = 0;
+
+ protected:
+  Task<HttpResponse> answer_by_start(HttpRequest& request);
 };
+
+/// Writes the result of `answer` to `response`.
+Continuation respond_later(Task<HttpResponse> answer, HttpResponse& response);
 
 }  // namespace ouro

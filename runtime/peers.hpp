@@ -1,6 +1,7 @@
 // How a node reaches the other nodes, and is reached.
 #pragma once
 
+#include "base/function.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "runtime/clock.hpp"
@@ -37,6 +38,16 @@ class PeerHandler {
  public:
   virtual ~PeerHandler() = default;
   virtual Task<Message> answer(NodeId from, Message request, Instant deadline) = 0;
+
+  /// Is called once, on the loop that received the request.
+  using Respond = UniqueFunction<void(Message)>;
+  /// Serves a member's request without a coroutine, if the handler can. It then takes `request` and
+  /// `respond`, may call the latter before it returns, and returns true. Otherwise it leaves both
+  /// untouched, and answer() is called.
+  virtual bool try_start(NodeId /*from*/, Message& /*request*/, Instant /*deadline*/,
+                         Respond& /*respond*/) {
+    return false;
+  }
 
   /// True if `request` waits for an event instead of working. Such requests have a budget of their
   /// own, so that no number of them delays the others. Called before answer().
@@ -75,11 +86,14 @@ class Peers {
  public:
   virtual ~Peers() = default;
 
-  /// Asks and waits. Errors: unreachable (certainly not delivered), connection_lost and timeout
+  using Done = UniqueFunction<void(Result<Message>)>;
+  /// Sends a request. `done` is called once on this loop, never inside this call and never later
+  /// than `deadline`. Errors: unreachable (certainly not delivered), connection_lost and timeout
   /// (the outcome is not known), busy (too much is under way to this peer; not delivered),
-  /// invalid_argument (message too large). Never waits past `deadline`.
-  virtual Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
-                                     Instant deadline) = 0;
+  /// invalid_argument (message too large).
+  virtual void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) = 0;
+  /// send(), and waits for it.
+  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request, Instant deadline);
 
   /// Asks somebody of whom only the address is known, before or after this process has an identity:
   /// dials, calls itself a stranger, asks once on the control lane and closes. The request has at
@@ -107,6 +121,11 @@ class Peers {
   /// From the first time on only the nodes in the list (and strangers) are let in, and what others
   /// had opened is closed; before it, whoever belongs to the cluster.
   virtual void set_addresses(std::vector<PeerAddress> peers) = 0;
+
+  /// From now on this loop names its position (see loop_position() in runtime/hello.hpp) when it
+  /// dials, so that it reaches the loop of each peer that has the same arcs. An open connection is
+  /// replaced once it is idle.
+  virtual void set_loop_position(std::uint8_t /*position*/) {}
 
   /// The fingerprint of this node's current TLS key; empty without TLS.
   virtual std::string own_key() const { return {}; }

@@ -17,4 +17,9 @@ namespace asio = boost::asio;
 template <class T>
 using Task = asio::awaitable<T, asio::any_io_executor>;
 
+/// What is left of an operation that has done all it can without waiting. If it is not valid(), the
+/// operation is complete. Otherwise it must be awaited, and the operation's arguments must outlive
+/// it. The result is written to one of those arguments either way.
+using Continuation = Task<void>;
+
 }  // namespace ouro

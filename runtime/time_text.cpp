@@ -59,12 +59,15 @@ std::optional<unsigned> number_at(std::string_view text, std::size_t at, std::si
 
 }  // namespace
 
-std::string http_date(WallTime time) {
+std::string http_date(WallTime time) { return std::string(std::string_view(HttpDate(time))); }
+
+HttpDate::HttpDate(WallTime time) {
   constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
   const Civil at = civil(time);
-  std::string text(std::string_view("Sun, 00 Jan 0000 00:00:00 GMT"));
-  char* const out = text.data();
-  const auto put_two = [out](std::size_t place, auto number) {
+  char* const out = text_.data();
+  std::copy_n("Sun, 00 Jan 0000 00:00:00 GMT", text_.size(), out);
+  const auto put_two = [out](std::size_t place, auto value) {
+    const auto number = static_cast<std::uint8_t>(value);
     out[place] = static_cast<char>('0' + number / 10);
     out[place + 1] = static_cast<char>('0' + number % 10);
   };
@@ -76,7 +79,6 @@ std::string http_date(WallTime time) {
   put_two(17, at.time.hours().count());
   put_two(20, at.time.minutes().count());
   put_two(23, at.time.seconds().count());
-  return text;
 }
 
 std::optional<WallTime> parse_http_date(std::string_view text) {

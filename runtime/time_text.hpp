@@ -3,6 +3,7 @@
 
 #include "runtime/clock.hpp"
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,15 @@ namespace ouro {
 
 /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110, 5.6.7); the fraction of a second is cut off.
 std::string http_date(WallTime time);
+/// The same without an allocation.
+class HttpDate {
+ public:
+  explicit HttpDate(WallTime time);
+  explicit operator std::string_view() const { return {text_.data(), text_.size()}; }
+
+ private:
+  std::array<char, 29> text_;
+};
 
 /// The inverse, for that form only; nothing for other text. Clients echo what they were sent.
 std::optional<WallTime> parse_http_date(std::string_view text);

@@ -18,7 +18,6 @@ class Layer:
 
 
 CORE = ("base", "ring", "engine", "runtime")
-WIRE = (r"wire.*", (".pb.h", "google/protobuf/"))
 JSON = (r".*json.*", ("nlohmann/",))
 CODING = (r"content_coding.*", ("zlib.h", "zstd.h"))
 DIGEST = (r"digest", ("openssl/evp.h",))
@@ -33,8 +32,8 @@ LAYERS = {
     "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
-    "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",), (WIRE,)),
-    "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
+    "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",)),
+    "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/", "boost/container/small_vector.hpp")),
     "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
                           ((r"token", ("openssl/",)),)),

@@ -20,8 +20,8 @@ pkg-config finds the libraries
 python3 runs Meson and the checks
 python3-yaml reads the description of the REST interface
 ccache makes rebuilding fast
-protobuf-compiler generates the peer protocol's messages
-libprotobuf-dev the peer protocol's messages
+protobuf-compiler generates the reference codec for the tests of the peer protocol
+libprotobuf-dev that reference codec
 liblz4-dev compresses tables
 libxxhash-dev places keys and checks blocks
 nlohmann-json3-dev JSON for everything but values

@@ -3,6 +3,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::sim {
 namespace {
@@ -18,6 +19,9 @@ WallTime to_wall(std::int64_t nanoseconds) {
 class SimTimer final : public Timer {
  public:
   explicit SimTimer(const SimClock& clock) : clock_(clock) {}
+  ~SimTimer() override { cancel(); }
+  SimTimer(const SimTimer&) = delete;
+  SimTimer& operator=(const SimTimer&) = delete;
 
   Task<void> wait_until(Instant due) override {
     return asio::async_initiate<const asio::use_awaitable_t<>, void()>(
@@ -27,9 +31,27 @@ class SimTimer final : public Timer {
         asio::use_awaitable);
   }
 
+  void call_at(Instant due, UniqueFunction<void()> done) override {
+    cancel();
+    auto callback = std::make_shared<UniqueFunction<void()>>(std::move(done));
+    callback_ = callback;
+    Scheduler::Handler handler([owned = std::move(callback)] {
+      if (UniqueFunction<void()> call = std::move(*owned)) call();
+    });
+    ticket_ = clock_.scheduler_.add(clock_.life_, clock_.to_world(due), std::move(handler));
+  }
+
   void wake() override { clock_.scheduler_.hasten(ticket_); }
 
  private:
+  void cancel() {
+    const auto callback = callback_.lock();
+    if (!callback || !*callback) return;
+    *callback = {};
+    wake();  // so that the agenda does not fill with cancelled entries
+  }
+
+  std::weak_ptr<UniqueFunction<void()>> callback_;  // the agenda owns it, so a kill destroys it
   const SimClock& clock_;
   Scheduler::Ticket ticket_;
 };

@@ -1,5 +1,7 @@
 #include "sim/network.hpp"
 
+#include "runtime/hello.hpp"
+
 #include "base/hash.hpp"
 
 #include <algorithm>
@@ -49,14 +51,16 @@ Endpoint* Network::find(EndpointId id) {
   return found == endpoints_.end() ? nullptr : found->second.endpoint;
 }
 
-// A connection is accepted by any of the process's data loops, as the kernel deals them out, or
-// goes to the control loop.
-EndpointId Network::listener(NodeId node, PeerLane lane) {
-  const Accepts wanted = lane == PeerLane::control ? Accepts::control : Accepts::data;
+// A connection is accepted by any of the process's data loops, as the kernel deals them out,
+// unless it names a loop position or goes to the control loop.
+EndpointId Network::listener(NodeId node, Target target) {
+  const Accepts wanted = target.lane == PeerLane::control ? Accepts::control : Accepts::data;
   std::vector<EndpointId> loops;
   for (const auto& [id, attached] : endpoints_)
     if (attached.node == node && attached.accepts == wanted) loops.push_back(id);
-  return loops.empty() ? 0 : loops[random_.below(loops.size())];
+  if (loops.empty()) return 0;
+  if (target.loop_position != 0) return loops[loop_at(target.loop_position, loops.size())];
+  return loops[random_.below(loops.size())];
 }
 
 void Network::detach(EndpointId endpoint) {
@@ -97,30 +101,30 @@ void Network::lose_power(NodeId node) {
 }
 
 // The name is looked up after this turn: the machine may be made in it.
-void Network::dial(EndpointId from, const std::string& host, PeerLane lane, std::uint64_t ticket) {
-  at(scheduler_.now(), [this, from, host, lane, ticket] {
+void Network::dial(EndpointId from, const std::string& host, Target target, std::uint64_t ticket) {
+  at(scheduler_.now(), [this, from, host, target, ticket] {
     Endpoint* const dialler = find(from);
     if (!dialler) return;
     const auto named = names_.find(host);
     if (named == names_.end()) return dialler->dialled(ticket, 0);
-    connect(from, named->second, lane, ticket);
+    connect(from, named->second, target, ticket);
   });
 }
 
-void Network::connect(EndpointId from, NodeId peer, PeerLane lane, std::uint64_t ticket) {
+void Network::connect(EndpointId from, NodeId peer, Target target, std::uint64_t ticket) {
   const NodeId self = endpoints_.at(from).node;
   const bool no_answer = !connects(self, peer) || powerless_.contains(peer);
   const Duration time =
       no_answer ? options_.connect_timeout : delay(self, peer, 0) + delay(peer, self, 0);
   at(scheduler_.now() + time,
-     [this, from, peer, lane, ticket] { establish(from, peer, lane, ticket); });
+     [this, from, peer, target, ticket] { establish(from, peer, target, ticket); });
 }
 
-void Network::establish(EndpointId from, NodeId peer, PeerLane lane, std::uint64_t ticket) {
+void Network::establish(EndpointId from, NodeId peer, Target target, std::uint64_t ticket) {
   Endpoint* const dialler = find(from);
   if (!dialler) return;
   const NodeId self = endpoints_.at(from).node;
-  const EndpointId to = listener(peer, lane);
+  const EndpointId to = listener(peer, target);
   const bool cut_off = !connects(self, peer);
   // A loop that dials itself is no case that a node needs: its own id is not among its peers.
   if (to == 0 || to == from || cut_off) return dialler->dialled(ticket, 0);

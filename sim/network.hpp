@@ -111,8 +111,13 @@ class Network {
   /// The machine is gone: nobody is told anything. Until a process of `node` attaches again, those
   /// who dial wait for nothing.
   void lose_power(NodeId node);
+  /// What decides which loop of the peer gets a connection, as its Hello does in production.
+  struct Target {
+    PeerLane lane = PeerLane::foreground;
+    std::uint8_t loop_position = 0;
+  };
   /// `ticket` names the attempt in the answer.
-  void dial(EndpointId from, const std::string& host, PeerLane lane, std::uint64_t ticket);
+  void dial(EndpointId from, const std::string& host, Target target, std::uint64_t ticket);
   void send(ConnectionId connection, EndpointId from, std::string bytes);
   /// Breaks it once the other side has what was sent before.
   void finish(ConnectionId connection, EndpointId from);
@@ -149,9 +154,9 @@ class Network {
   bool blocked_towards(const Connection& connection, int end) const;
   Duration delay(NodeId from, NodeId to, std::size_t size);
   Endpoint* find(EndpointId id);
-  EndpointId listener(NodeId node, PeerLane lane);
-  void connect(EndpointId from, NodeId peer, PeerLane lane, std::uint64_t ticket);
-  void establish(EndpointId from, NodeId peer, PeerLane lane, std::uint64_t ticket);
+  EndpointId listener(NodeId node, Target target);
+  void connect(EndpointId from, NodeId peer, Target target, std::uint64_t ticket);
+  void establish(EndpointId from, NodeId peer, Target target, std::uint64_t ticket);
   void send_end(ConnectionId id, Connection& connection, int end);
   void arrive(ConnectionId id, int end, std::string bytes);
   void drain(ConnectionId id, int end);

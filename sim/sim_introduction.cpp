@@ -50,7 +50,7 @@ Task<Result<Message>> SimPeers::introduce(std::string host, std::uint16_t, Messa
   Introduction introduction{end_.clock.make_timer(), encode_frame(header, request)};
   const std::uint64_t ticket = ++last_ticket_;
   const Introduced registration(*this, ticket, introduction);
-  end_.network.dial(end_.endpoint, host, PeerLane::control, ticket);
+  end_.network.dial(end_.endpoint, host, {PeerLane::control}, ticket);
   while (!introduction.result && end_.clock.now() < deadline)
     co_await introduction.timer->wait_until(deadline);
   if (introduction.connection != 0) end_.network.reset(introduction.connection);

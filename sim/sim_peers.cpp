@@ -15,35 +15,38 @@ std::string name_of(NodeId node) { return "node " + std::to_string(to_integer(no
 
 }  // namespace
 
-// Lives in the frame of the coroutine that waits for it.
-struct SimPeers::Call {
-  std::unique_ptr<Timer> timer;
-  std::string frame;  // empty once sent
-  bool parks = false;
-  std::optional<Result<Message>> result;
-
-  void end(Result<Message> outcome) {
-    result.emplace(std::move(outcome));
-    timer->wake();
-  }
-};
-
-class SimPeers::Registration {
+// Owned by the agenda's entry that ends it, so a kill destroys it.
+class SimPeers::Call {
  public:
-  Registration(SimPeers& peers, LinkKey key, std::uint64_t stream, Call& call)
-      : peers_(peers), key_(key), stream_(stream), parks_(call.parks) {
+  Call(SimPeers& peers, LinkKey key, std::uint64_t stream, bool parks)
+      : peers_(peers), key_(key), stream_(stream), parks_(parks) {
     Link& link = peers_.links_[key_];
-    link.calls.emplace(stream_, &call);
+    link.calls.emplace(stream_, this);
     if (parks_) ++link.parked;
   }
-  Registration(const Registration&) = delete;
-  Registration& operator=(const Registration&) = delete;
-  ~Registration() {
+  Call(const Call&) = delete;
+  Call& operator=(const Call&) = delete;
+  ~Call() {
     const auto link = peers_.links_.find(key_);
     if (link == peers_.links_.end()) return;
     link->second.calls.erase(stream_);
     if (parks_) --link->second.parked;
   }
+
+  void end(Result<Message> outcome) {
+    result.emplace(std::move(outcome));
+    peers_.end_.scheduler.hasten(ticket);
+  }
+
+  Result<Message> take_outcome() {
+    if (result) return std::move(*result);
+    const ErrorCode code = frame.empty() ? ErrorCode::timeout : ErrorCode::unreachable;
+    return Error{code, name_of(key_.first) + " did not answer in time"};
+  }
+
+  Scheduler::Ticket ticket;
+  std::string frame;  // empty once sent
+  std::optional<Result<Message>> result;
 
  private:
   SimPeers& peers_;
@@ -144,32 +147,48 @@ std::uint32_t SimPeers::milliseconds_until(Instant deadline) const {
   return static_cast<std::uint32_t>(std::min<std::int64_t>(ms, UINT32_MAX));
 }
 
-Task<Result<Message>> SimPeers::call(NodeId peer, PeerLane lane, Message request,
-                                     Instant deadline) {
-  const Result<Link*> link = link_for(peer, lane, request, deadline);
-  if (!link) co_return link.error();
+void SimPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) {
+  Scheduler& scheduler = end_.scheduler;
+  if (scheduler.is_dead(end_.life)) return;
+  const Result<Link*> found = link_for(peer, lane, request, deadline);
+  if (!found) {
+    auto fail = [done = std::move(done), error = found.error()]() mutable { done(error); };
+    scheduler.add(end_.life, scheduler.now(), Scheduler::Handler(std::move(fail)));
+    return;
+  }
+  Link& link = **found;
+  realign(link);
   FrameHeader header;
   header.stream = ++last_stream_;
   header.deadline_ms = milliseconds_until(deadline);
 
-  Call call;
-  call.timer = end_.clock.make_timer();
-  call.frame = encode_frame(header, request);
-  call.parks = request.parks;
   const LinkKey key(peer, lane);
-  const Registration registration(*this, key, header.stream, call);
-  if ((*link)->state == LinkState::up)
-    send(**link, call);
-  else if ((*link)->state == LinkState::idle)
-    dial(key, **link);
-
-  while (!call.result && end_.clock.now() < deadline) co_await call.timer->wait_until(deadline);
-  if (call.result) co_return std::move(*call.result);
-  const ErrorCode code = call.frame.empty() ? ErrorCode::timeout : ErrorCode::unreachable;
-  co_return Error{code, name_of(peer) + " did not answer in time"};
+  auto owned = std::make_unique<Call>(*this, key, header.stream, request.parks);
+  Call& call = *owned;
+  call.frame = encode_frame(header, request);
+  auto end = [ended = std::move(owned), done = std::move(done)]() mutable {
+    Result<Message> outcome = ended->take_outcome();
+    ended.reset();
+    done(std::move(outcome));
+  };
+  call.ticket =
+      scheduler.add(end_.life, end_.clock.to_world(deadline), Scheduler::Handler(std::move(end)));
+  if (link.state == LinkState::up)
+    transmit(link, call);
+  else if (link.state == LinkState::idle)
+    dial(key, link);
 }
 
-void SimPeers::send(Link& link, Call& call) {
+// Closes an idle connection that was dialled before the loop had its position.
+void SimPeers::realign(Link& link) {
+  if (link.state != LinkState::up || link.loop_position == loop_position_ || !link.calls.empty())
+    return;
+  end_.network.reset(std::exchange(link.connection, 0));
+  link.state = LinkState::idle;
+  link.realigned = true;
+}
+
+void SimPeers::transmit(Link& link, Call& call) {
   end_.network.send(link.connection, end_.endpoint, std::move(call.frame));
   call.frame.clear();
 }
@@ -177,7 +196,9 @@ void SimPeers::send(Link& link, Call& call) {
 void SimPeers::dial(LinkKey key, Link& link) {
   link.state = LinkState::dialling;
   link.ticket = ++last_ticket_;
-  end_.network.dial(end_.endpoint, peers_.at(key.first).host, key.second, link.ticket);
+  link.loop_position = loop_position_;
+  end_.network.dial(end_.endpoint, peers_.at(key.first).host, {key.second, loop_position_},
+                    link.ticket);
 }
 
 void SimPeers::fail_calls(Link& link, ErrorCode code, const std::string& why) {
@@ -207,6 +228,7 @@ void SimPeers::retry_later(LinkKey key, Link& link) {
 void SimPeers::dial_failed(LinkKey key, Link& link, const Error& reason) {
   link.connection = 0;
   link.last_failure = reason.message;
+  if (link.realigned) lost_.insert(key.first);
   if (key.second == kept_) failing_.insert(key.first);
   fail_calls(link, ErrorCode::unreachable, name_of(key.first) + ": " + reason.message);
   retry_later(key, link);
@@ -226,7 +248,9 @@ void SimPeers::dialled(std::uint64_t ticket, ConnectionId connection) {
     return dial_failed(key, link, Error{ErrorCode::unreachable, "could not be connected to"});
   link.state = LinkState::greeting;
   link.connection = connection;
-  end_.network.send(connection, end_.endpoint, encode_hello(hello_of(end_.identity, key.second)));
+  Hello hello = hello_of(end_.identity, key.second);
+  hello.loop_position = link.loop_position;
+  end_.network.send(connection, end_.endpoint, encode_hello(hello));
 }
 
 // The peer said Hello: is it the one that was wanted?
@@ -242,13 +266,14 @@ void SimPeers::greeted(LinkKey key, Link& link, const std::string& bytes) {
     return dial_failed(key, link, fits.error());
   }
   link.state = LinkState::up;
+  link.realigned = false;
   link.failures = 0;
   if (key.second == kept_) failing_.erase(key.first);
   for (auto& [other, waiting] : links_)  // what reaches one lane reaches the others
     if (other.first == key.first && waiting.state == LinkState::waiting && other.second != kept_)
       waiting.state = LinkState::idle;
   for (const auto& [stream, call] : link.calls)
-    if (!call->frame.empty() && !call->result) send(link, *call);
+    if (!call->frame.empty() && !call->result) transmit(link, *call);
 }
 
 SimPeers::Entry* SimPeers::find_link(ConnectionId connection) {

@@ -37,23 +37,22 @@ class SimPeers final : public Peers, private Endpoint {
   /// Takes a name, begins to listen and to dial. A later call renames it for new connections.
   void start(const PeerIdentity& identity);
 
-  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
-                             Instant deadline) override;
+  void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) override;
   Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
                                   Instant deadline) override;
   bool reachable(NodeId peer) const override;
   bool was_lost(NodeId peer) const override { return lost_.contains(peer); }
   void serve(PeerHandler& handler) override { server_.serve(handler); }
   void set_addresses(std::vector<PeerAddress> peers) override;
+  void set_loop_position(std::uint8_t position) override { loop_position_ = position; }
 
   /// The process ended (by a kill or a loss of power). Nothing arrives any more.
   void detach();
 
  private:
   using LinkKey = std::pair<NodeId, PeerLane>;
-  struct Call;
+  class Call;
   struct Introduction;
-  class Registration;
   class Introduced;
   enum class LinkState : std::uint8_t { idle, dialling, greeting, up, waiting };
   struct Link {
@@ -62,8 +61,10 @@ class SimPeers final : public Peers, private Endpoint {
     ConnectionId connection = 0;  // while greeting and up
     unsigned failures = 0;
     std::string last_failure;
-    std::map<std::uint64_t, Call*> calls;  // by stream; each lives in its coroutine
+    std::map<std::uint64_t, Call*> calls;  // by stream; the agenda owns them
     std::size_t parked = 0;                // of the calls
+    std::uint8_t loop_position = 0;        // with which it was dialled
+    bool realigned = false;                // an open connection was closed to dial this one
   };
   using Entry = std::pair<const LinkKey, Link>;
 
@@ -82,7 +83,8 @@ class SimPeers final : public Peers, private Endpoint {
   void retry_later(LinkKey key, Link& link);
   void greeted(LinkKey key, Link& link, const std::string& bytes);
   void answered(Link& link, const std::string& bytes);
-  void send(Link& link, Call& call);
+  void transmit(Link& link, Call& call);
+  void realign(Link& link);
   void drop(NodeId peer, const std::string& why);
   void fail_calls(Link& link, ErrorCode code, const std::string& why);
 
@@ -96,6 +98,7 @@ class SimPeers final : public Peers, private Endpoint {
   const PeerLane kept_;
   SeededRandom random_;
   SimServer server_;
+  std::uint8_t loop_position_ = 0;
   std::uint64_t last_stream_ = 0;
   std::uint64_t last_ticket_ = 0;
   std::map<NodeId, PeerAddress> peers_;

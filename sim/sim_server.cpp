@@ -12,6 +12,17 @@
 
 namespace ouro::sim {
 
+namespace {
+
+Task<void> respond_when_done(PeerHandler& handler, NodeId from, Message request, Instant deadline,
+                             PeerHandler::Respond respond) {
+  Task<Message> answering = handler.answer(from, std::move(request), deadline);
+  Message answer = co_await std::move(answering);
+  respond(std::move(answer));
+}
+
+}  // namespace
+
 SimServer::SimServer(SimEnd& end, std::function<void(NodeId)> arrived)
     : end_(end), arrived_(std::move(arrived)) {}
 
@@ -105,9 +116,21 @@ void SimServer::request_arrived(ConnectionId connection, Session& session,
                   Error{ErrorCode::busy, "too many requests are waiting on " + name()});
   const Request request{connection, session.peer, header.stream,
                         end_.clock.now() + std::chrono::milliseconds(header.deadline_ms)};
-  asio::co_spawn(end_.scheduler.executor(end_.life),
-                 work(request, std::move(frame->message), counted),
-                 [](std::exception_ptr escaped) { check(escaped == nullptr); });
+  PeerHandler::Respond respond = [this, request, counted](const Message& answer) {
+    finish(request, answer, counted);
+  };
+  // As an event of the node's life, so that it does not run while the node is paused.
+  auto start = [this, request, message = std::move(frame->message),
+                respond = std::move(respond)]() mutable {
+    if (request.from != NodeId{0} &&
+        handler_->try_start(request.from, message, request.deadline, respond))
+      return;
+    asio::co_spawn(end_.scheduler.executor(end_.life),
+                   respond_when_done(*handler_, request.from, std::move(message), request.deadline,
+                                     std::move(respond)),
+                   [](std::exception_ptr escaped) { check(escaped == nullptr); });
+  };
+  end_.scheduler.add(end_.life, end_.scheduler.now(), Scheduler::Handler(std::move(start)));
 }
 
 void SimServer::reply(ConnectionId connection, std::string frame) {
@@ -125,12 +148,11 @@ void SimServer::refuse(ConnectionId connection, std::uint64_t stream, const Erro
   reply(connection, encode_frame(header, message));
 }
 
-Task<void> SimServer::work(Request request, Message message, ServedBudget::Request counted) {
-  Task<Message> answering = handler_->answer(request.from, std::move(message), request.deadline);
-  const Message answer = co_await std::move(answering);
+void SimServer::finish(const Request& request, const Message& answer,
+                       ServedBudget::Request counted) {
   send_answer(request, answer);
   const auto found = sessions_.find(request.connection);
-  if (found == sessions_.end()) co_return;
+  if (found == sessions_.end()) return;
   found->second.budget.release(counted);
   read(request.connection);
 }

@@ -64,7 +64,7 @@ class SimServer {
   std::size_t strangers() const;
   void read(ConnectionId connection);
   void request_arrived(ConnectionId connection, Session& session, const std::string& bytes);
-  Task<void> work(Request request, Message message, ServedBudget::Request counted);
+  void finish(const Request& request, const Message& answer, ServedBudget::Request counted);
   void send_answer(const Request& request, const Message& answer);
   void refuse(ConnectionId connection, std::uint64_t stream, const Error& error);
   void reply(ConnectionId connection, std::string frame);

@@ -59,6 +59,8 @@ class DbImpl final : public Db, public Maintenance {
   using Db::get;
   Status get(std::span<Lookup> lookups, ReadOptions options) override;
   Status commit(Batch batch, Durability durability, CommitDone done) override;
+  Status enqueue(Batch batch, Durability durability, CommitDone done) override;
+  void start_commits() override { schedule_commit(); }
   Result<Sequence> commit_sync(Batch batch, Durability durability) override;
   std::unique_ptr<Iterator> scan(TableId table, Range range, ReadOptions options) override;
   std::shared_ptr<const Snapshot> snapshot() override;

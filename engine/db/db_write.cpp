@@ -48,6 +48,12 @@ Status DbImpl::admit(const Batch& batch) {
 }
 
 Status DbImpl::commit(Batch batch, Durability durability, CommitDone done) {
+  Status queued = enqueue(std::move(batch), durability, std::move(done));
+  if (queued) schedule_commit();
+  return queued;
+}
+
+Status DbImpl::enqueue(Batch batch, Durability durability, CommitDone done) {
   if (Status admitted = admit(batch); !admitted) return admitted;
   Commit commit;
   commit.batch = std::move(batch);
@@ -56,7 +62,6 @@ Status DbImpl::commit(Batch batch, Durability durability, CommitDone done) {
   if (!queue_.push(commit))
     return Error{ErrorCode::busy,
                  "the commit queue of " + options_.directory + " is full; try again later"};
-  schedule_commit();
   return {};
 }
 

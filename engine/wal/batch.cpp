@@ -19,8 +19,9 @@ Status invalid(std::string message) {
 
 void Batch::begin(EntryKind kind, TableId table, std::string_view key, std::size_t value_size) {
   constexpr std::size_t overhead = 12;
-  bytes_.reserve(bytes_.size() + overhead + key.size() + value_size);
-  put_fixed(bytes_, static_cast<std::uint8_t>(kind));
+  const std::size_t size = bytes_.size() + overhead + key.size() + value_size;
+  if (size > bytes_.capacity()) bytes_.reserve(size);
+  bytes_.push_back(static_cast<char>(kind));
   put_fixed(bytes_, table);
   put_sized(bytes_, key);
   ++count_;

@@ -202,25 +202,31 @@ bool HttpConnection::admit() {
   }
   if (admission.refusal.status != 0) {
     if (head.chunked || head.content_length > 0) admission.refusal.close = true;
-    respond(std::move(admission.refusal));
+    respond(admission.refusal);
     return true;
   }
   return begin_waiting() ? begin_body(admission) : refuse_waiting();
 }
 
 void HttpConnection::start_answer() {
-  if (!task_started_) {
-    task_started_ = true;
+  try {
+    Continuation rest = shared_->handler.start(request_, response_);
+    answered_ = !rest.valid();
+    if (!answered_) continuation_.emplace(std::move(rest));
+  } catch (...) {
+    fail();  // one broken request must not end the others
+  }
+  if (!answered_) resume_task();
+}
+
+void HttpConnection::resume_task() {
+  if (!std::exchange(task_started_, true)) {
     asio::co_spawn(shared_->executor, answer_requests(shared_from_this()),
                    [](std::exception_ptr error) {
                      if (error) std::rethrow_exception(error);
                    });
     return;
   }
-  resume_task();
-}
-
-void HttpConnection::resume_task() {
   check(parked_.has_value());
   Parked task(std::move(*parked_));
   parked_.reset();
@@ -237,12 +243,13 @@ Task<void> HttpConnection::answer_requests(std::shared_ptr<HttpConnection> self)
         Task<void> asked = connection->ask_source();
         co_await std::move(asked);
       } else {
-        Task<HttpResponse> answer = connection->shared_->handler.answer(connection->request_);
-        HttpResponse response = co_await std::move(answer);
-        connection->response_.emplace(std::move(response));
+        Continuation rest = std::move(*connection->continuation_);
+        connection->continuation_.reset();
+        co_await std::move(rest);
+        connection->answered_ = true;
       }
     } catch (...) {
-      connection->fail();  // one broken request must not end the others
+      connection->fail();
     }
     --connection->shared_->running_handlers;
     auto next =
@@ -256,8 +263,8 @@ void HttpConnection::fail() {
     piece_.emplace(Error{ErrorCode::closed, "the source of the body failed unexpectedly"});
     return;
   }
-  response_.emplace();
-  response_->status = 0;  // answered 500 by step_answer()
+  answered_ = true;
+  response_.status = 0;  // answered 500 by step_answer()
 }
 
 /// The task has answered and waits for the next request, or for the wish for another piece.
@@ -271,9 +278,9 @@ void HttpConnection::park(Parked parked) {
 }
 
 bool HttpConnection::step_answer() {
-  if (!response_ || !parked_) return false;
-  HttpResponse response = std::move(*response_);
-  response_.reset();
+  if (!answered_ || (task_started_ && !parked_)) return false;
+  answered_ = false;
+  HttpResponse response = std::exchange(response_, HttpResponse());
   request_.body = SharedBytes();
   body_permit_.release();
   if (std::exchange(undecided_, false)) {
@@ -283,11 +290,11 @@ bool HttpConnection::step_answer() {
   }
   if (response.status == 0)
     return refuse({.status = 500, .code = "internal", .detail = "the request failed unexpectedly"});
-  respond(std::move(response));
+  respond(response);
   return true;
 }
 
-void HttpConnection::respond(HttpResponse response) {
+void HttpConnection::respond(const HttpResponse& response) {
   over_limit_.reset();
   const std::shared_ptr<HttpBodySource> source =
       request_.head.method == HttpMethod::head ? nullptr : response.stream;
@@ -301,7 +308,7 @@ void HttpConnection::respond(HttpResponse response) {
                                    .date = shared_->date};
   if (shared_->options.answered)
     shared_->options.answered(request_.head, response, now_ - request_.received);
-  batch_.add(std::move(response), context);
+  batch_.add(response, context);
   if (source) return begin_stream(source);
   end_response();
 }

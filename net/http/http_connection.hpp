@@ -1,8 +1,8 @@
 // How does one HTTP connection go from bytes to answers and back, in as few steps as possible?
 //
 // Callbacks rather than a coroutine per step: the common request costs one read, one write and no
-// timer. Only the handler's work is a coroutine, and one per connection serves all its requests:
-// it parks between them, which is cheaper than spawning one for each.
+// timer. A coroutine runs only if the handler has to wait, and one per connection serves all its
+// requests: it parks between them, which is cheaper than spawning one for each.
 #pragma once
 
 #include "net/http/http_body.hpp"
@@ -133,7 +133,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void fail();
   void park(Parked parked);
 
-  void respond(HttpResponse response);
+  void respond(const HttpResponse& response);
   void begin_stream(std::shared_ptr<HttpBodySource> source);
   void end_response();
   void watch_client();
@@ -187,7 +187,9 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   std::stop_source hangup_{std::nostopstate};            ///< Of HttpRequest::client_gone.
 
   HttpRequest request_;
-  std::optional<HttpResponse> response_;
+  HttpResponse response_;
+  std::optional<Continuation> continuation_;  ///< Of the handler, until the task takes it.
+  bool answered_ = false;                     ///< response_ is complete.
   std::shared_ptr<HttpBodySource> source_;    ///< Of the body that is being sent.
   std::optional<Result<SharedBytes>> piece_;  ///< What it gave last.
   bool watching_ = false;                     ///< For the client's end of the connection.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 
 namespace ouro::net {
 namespace {
@@ -62,6 +63,26 @@ std::string_view reason(unsigned status) {
   return {};
 }
 
+/// Counts the bytes that has_control() looks for. The result may be too high, but never too low.
+std::size_t count_controls(std::string_view text) {
+  using Block = unsigned char __attribute__((vector_size(16)));
+  constexpr std::size_t size_max = 255 * sizeof(Block);  // each byte of the sums must not overflow
+  if (text.size() > size_max) return text.size();
+  Block sums{};
+  const auto add = [&sums](Block bytes) { sums -= Block((bytes < 0x20) | (bytes == 0x7f)); };
+  Block bytes;
+  for (; text.size() >= sizeof bytes; text.remove_prefix(sizeof bytes)) {
+    std::memcpy(&bytes, text.data(), sizeof bytes);
+    add(bytes);
+  }
+  std::memset(&bytes, ' ', sizeof bytes);
+  if (!text.empty()) std::memcpy(&bytes, text.data(), text.size());
+  add(bytes);
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < sizeof sums; ++i) count += sums[i];
+  return count;
+}
+
 /// Writes into memory that is known to be large enough.
 class HeadWriter {
  public:
@@ -81,19 +102,21 @@ class HeadWriter {
   }
 
   /// A line break inside a field would let a client write fields of its own, so control characters
-  /// become spaces. All fields are checked in one pass, before their line endings are filled in.
-  void fields(const HttpResponse& response) {
+  /// become spaces.
+  void fields(const HttpFields& fields) {
     char* line = at_;
-    for (const auto& [name, value] : response.fields) text(name).text(": ").text(value).text("  ");
-    if (has_control({line, at_}))
+    text(fields.text());
+    if (count_controls(fields.text()) == 2 * fields.size()) return;  // only the line endings
+    for (const auto& [name, value] : fields) {
+      char* const end = line + name.size() + 2 + value.size();
       std::replace_if(
-          line, at_,
+          line, end,
           [](const char& c) {
             return has_control({&c, 1});
           },
           ' ');
-    for (const auto& [name, value] : response.fields)
-      line = HeadWriter(line + name.size() + 2 + value.size()).text("\r\n").at();
+      line = end + 2;
+    }
   }
 
  private:
@@ -108,17 +131,14 @@ void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext
   // For the status line without its reason, and Date, Connection and Content-Length.
   constexpr std::size_t framing_max = 128;
   const std::string_view why = reason(response.status);
-  std::size_t size = framing_max + why.size() + response.fixed_fields.size() + context.date.size();
-  bool dated = false;
-  for (const auto& [name, value] : response.fields) {
-    size += name.size() + value.size() + 4;
-    dated = dated || std::string_view(name) == "Date";
-  }
+  const std::size_t size = framing_max + why.size() + response.fields.text().size() +
+                           response.fixed_fields.size() + context.date.size();
+  const bool dated = response.fields.find("Date").data() != nullptr;
   const std::size_t begin = text_.size();
   text_.resize(begin + size);
   HeadWriter head(text_.data() + begin);
   head.text("HTTP/1.1 ").number(response.status).text(" ").text(why).text("\r\n");
-  head.fields(response);
+  head.fields(response.fields);
   head.text(response.fixed_fields);
   if (!dated) head.text("Date: ").text(context.date).text("\r\n");
   if (context.close)
@@ -138,13 +158,12 @@ void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext
   text_.resize(end);
 }
 
-void ResponseBatch::add(HttpResponse response, const ResponseContext& context) {
+void ResponseBatch::add(const HttpResponse& response, const ResponseContext& context) {
   const std::size_t before = text_.size();
   add_head(response, context);
   size_ += text_.size() - before;
-  if (context.head_request || response.stream || !may_have_body(response.status))
-    response.body = SharedBytes();
-  finish_part(std::move(response.body));
+  const bool bodiless = context.head_request || response.stream || !may_have_body(response.status);
+  finish_part(bodiless ? SharedBytes() : response.body);
   ++count_;
 }
 

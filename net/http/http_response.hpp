@@ -25,7 +25,7 @@ struct ResponseContext {
 class ResponseBatch {
  public:
   /// A response whose body is a stream is begun only; the rest follows piece by piece.
-  void add(HttpResponse response, const ResponseContext& context);
+  void add(const HttpResponse& response, const ResponseContext& context);
   /// A piece of the begun body, or its end if it is empty. HTTP/1.0 has no chunks: there the end of
   /// the connection ends the body.
   void add_piece(SharedBytes piece, bool version_1_0);

@@ -5,22 +5,22 @@
 
 #include <boost/asio/any_io_executor.hpp>
 
-#include <utility>
-
 namespace ouro::net {
 
-/// now() and wall() may be called from any thread; the timers belong to `executor`'s thread.
-/// Re-arming a timer costs no allocation: Asio recycles the memory of its waits.
+class TimerQueue;
+
+/// now() and wall() may be called from any thread; the timers belong to `executor`'s thread. All
+/// timers of a loop share one heap of deadlines, one system timer and one queue of ended waits.
 class IoClock final : public Clock {
  public:
-  explicit IoClock(asio::any_io_executor executor) : executor_(std::move(executor)) {}
+  explicit IoClock(const asio::any_io_executor& executor);
 
   Instant now() const override;
   WallTime wall() const override;
   std::unique_ptr<Timer> make_timer() override;
 
  private:
-  asio::any_io_executor executor_;
+  TimerQueue& timers_;
 };
 
 }  // namespace ouro::net

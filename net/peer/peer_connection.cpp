@@ -39,12 +39,14 @@ PeerConnection::PeerConnection(PeerContext& context, Events& events)
       events_(&events),
       stream_(tcp::socket(context.executor)),
       heard_(context.clock.now()),
+      write_timer_(context.clock.make_timer()),
       sent_(heard_) {}
 
 void PeerConnection::dial(const std::string& host, std::uint16_t port, NodeId expected,
                           PeerLane lane) {
   expected_ = expected;
   lane_ = lane;
+  loop_position_ = context_.loop_position;
   begin_dial(host, port);
 }
 
@@ -109,7 +111,9 @@ void PeerConnection::dial_tls(const tcp::endpoint& endpoint) {
 }
 
 void PeerConnection::greet() {
-  send_hello(hello_of(identity(), lane_), [this] { read_hello(); });
+  Hello hello = hello_of(identity(), lane_);
+  hello.loop_position = loop_position_;
+  send_hello(hello, [this] { read_hello(); });
 }
 
 void PeerConnection::adopt(tcp::socket socket) {
@@ -206,10 +210,20 @@ void PeerConnection::hello_arrived() {
   const Result<Hello> hello = decode_hello(std::string_view(hello_in_.data(), hello_in_.size()));
   if (dialled_)
     answer_arrived(hello);
-  else if (hello && hello->lane == PeerLane::control && context_.hand_over)
-    hand_over();
+  else if (const auto* const loop = hello ? other_loop_for(*hello) : nullptr)
+    hand_over(*loop);
   else
     caller_arrived(hello);
+}
+
+/// Null if the connection stays on this loop.
+const std::function<void(HandedOver)>* PeerConnection::other_loop_for(const Hello& hello) const {
+  const std::function<void(HandedOver)>* loop = nullptr;
+  if (hello.lane == PeerLane::control)
+    loop = &context_.hand_over;
+  else if (hello.loop_position != 0 && !context_.data_loops.empty())
+    loop = &context_.data_loops[loop_at(hello.loop_position, context_.data_loops.size())];
+  return loop != nullptr && *loop ? loop : nullptr;
 }
 
 void PeerConnection::answer_arrived(const Result<Hello>& hello) {
@@ -253,7 +267,7 @@ void PeerConnection::caller_arrived(const Result<Hello>& hello) {
     send_hello(answer, [this, reason = fits.error()] { fail(reason); });
 }
 
-void PeerConnection::hand_over() {
+void PeerConnection::hand_over(const std::function<void(HandedOver)>& to) {
   error_code error;
   const bool v6 = stream_.socket().local_endpoint(error).address().is_v6();
   const int descriptor = error ? -1 : stream_.socket().release(error);
@@ -264,7 +278,7 @@ void PeerConnection::hand_over() {
   HandedOver handed(descriptor, v6, hello_in_, stream_.release_tls());
   Events& events = *events_;
   close();
-  context_.hand_over(std::move(handed));
+  to(std::move(handed));
   events.on_handed_over();
 }
 
@@ -292,7 +306,7 @@ void PeerConnection::send_no_more() {
 }
 
 void PeerConnection::resume() {
-  if (closed() || reading_ || !open_) return;
+  if (closed() || reading_ || delivering_ || !open_) return;
   excuse(context_.clock.now());
   deliver();
   read();
@@ -330,8 +344,10 @@ void PeerConnection::arrived(std::size_t count) {
 }
 
 void PeerConnection::deliver() {
+  delivering_ = true;
   while (!closed() && delivered_ < arrived_.size() && events_->wants_frames())
     frame_arrived(std::move(arrived_[delivered_++]));
+  delivering_ = false;
   if (delivered_ < arrived_.size()) return;
   arrived_.clear();
   delivered_ = 0;
@@ -366,7 +382,7 @@ void PeerConnection::frame_arrived(Frame frame) {
 void PeerConnection::schedule_write() {
   if (!open_ || writing_ || write_scheduled_) return;
   write_scheduled_ = true;
-  asio::post(context_.executor, [self = shared_from_this()] {
+  write_timer_->call_soon([self = shared_from_this()] {
     self->write_scheduled_ = false;
     self->write();
   });

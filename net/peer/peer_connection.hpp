@@ -40,6 +40,9 @@ struct PeerContext {
   /// the more peers there are, so that all of them cost no more in a larger cluster.
   Duration idle_heartbeat = options.heartbeat;
   PeerKeys keys{};
+  std::uint8_t loop_position = 0;  ///< For the Hellos that this loop dials with.
+  /// Where accepted connections that name a loop position go, by loop. This loop's entry is empty.
+  std::vector<std::function<void(HandedOver)>> data_loops{};
 };
 
 /// No request has this number. An error that bears it is about the whole connection: the node ends,
@@ -118,6 +121,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   /// The fingerprint of the peer's TLS key; empty without TLS.
   const std::string& peer_key() const noexcept { return peer_key_; }
 
+  /// What a dialled connection's Hello names.
+  std::uint8_t loop_position() const noexcept { return loop_position_; }
+
   bool open() const noexcept { return open_; }
   bool closed() const noexcept { return events_ == nullptr; }
   /// Ends it without an event.
@@ -140,7 +146,8 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   void hello_arrived();
   void answer_arrived(const Result<Hello>& hello);
   void caller_arrived(const Result<Hello>& hello);
-  void hand_over();
+  const std::function<void(HandedOver)>* other_loop_for(const Hello& hello) const;
+  void hand_over(const std::function<void(HandedOver)>& to);
   void become_open(const Hello& peer);
   void read();
   void arrived(std::size_t count);
@@ -162,6 +169,7 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   bool stranger_ = false;  // says so of itself
   NodeId expected_{};      // of a dialled one
   PeerLane lane_ = PeerLane::foreground;
+  std::uint8_t loop_position_ = 0;
   bool open_ = false;
   std::string hello_out_;
   std::array<char, hello_size> hello_in_{};
@@ -171,12 +179,14 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   std::size_t delivered_ = 0;  // of arrived_
   Instant arrived_at_{};
   bool reading_ = false;
+  bool delivering_ = false;  // deliver() is on the stack
   Instant heard_;
   Instant taking_{};  // when a part of a long frame arrived: its sender waits for a sign of life
 
   SendQueue queue_;
   std::vector<std::string_view> pieces_;
   std::vector<asio::const_buffer> buffers_;
+  std::unique_ptr<Timer> write_timer_;
   bool write_scheduled_ = false;
   bool writing_ = false;
   bool last_queued_ = false;

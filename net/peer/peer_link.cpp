@@ -1,9 +1,16 @@
 #include "net/peer/peer_link.hpp"
 
+#include "runtime/post.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace ouro::net {
+
+void fail_later(PeerContext& context, PendingCalls::Done done, Error error) {
+  post_to(context.executor,
+          [done = std::move(done), error = std::move(error)]() mutable { done(std::move(error)); });
+}
 
 PeerLink::PeerLink(PeerContext& context, PeerAddress address, PeerLane lane)
     : context_(context),
@@ -25,18 +32,21 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   const Instant now = context_.clock.now();
   const std::size_t attachment_size = request.attachment_size();
   if (request.meta.size() > meta_size_max || attachment_size > attachment_size_max) {
-    done(Error{ErrorCode::invalid_argument, "message to " + name() + " is too large"});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::invalid_argument, "message to " + name() + " is too large"});
     return;
   }
   if (deadline <= now) {
     context_.counters.calls_timed_out.add();
-    done(Error{ErrorCode::timeout,
-               "the deadline passed before the request to " + name() + " was sent"});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::timeout,
+                     "the deadline passed before the request to " + name() + " was sent"});
     return;
   }
   if (parting_) {
     context_.counters.calls_unreachable.add();
-    done(Error{ErrorCode::unreachable, name() + ": " + last_failure_});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::unreachable, name() + ": " + last_failure_});
     return;
   }
   const std::size_t queued = connection_ ? connection_->queued() : 0;
@@ -44,13 +54,15 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   if (calls_.full(request.parks) ||
       (queued > 0 && queued + size > context_.options.queued_bytes_max)) {
     context_.counters.calls_refused.add();
-    done(Error{ErrorCode::busy, "too many requests are in flight to " + name()});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::busy, "too many requests are in flight to " + name()});
     return;
   }
   if (!connection_ && !ended_ && now >= retry_at_) dial();
   if (!connection_) {
     context_.counters.calls_unreachable.add();
-    done(Error{ErrorCode::unreachable, name() + ": " + last_failure_});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::unreachable, name() + ": " + last_failure_});
     return;
   }
   context_.counters.calls.add();
@@ -72,7 +84,17 @@ void PeerLink::dial() {
   context_.wake_at(connection_->due());
 }
 
+/// Replaces an idle connection that was dialled before the loop had its position.
+void PeerLink::realign() {
+  if (!connection_ || connection_->loop_position() == context_.loop_position) return;
+  if (!connection_->open() || parting_ || calls_.size() > 0 || connection_->queued() > 0) return;
+  std::exchange(connection_, nullptr)->close();
+  realigned_ = true;
+  dial();
+}
+
 void PeerLink::on_open(const Hello& peer) {
+  realigned_ = false;
   opened_ = healthy_ = true;
   boot_ = peer.boot;
   backoff_ = context_.options.backoff_min;
@@ -120,7 +142,7 @@ void PeerLink::refuse_request(std::uint64_t stream) {
 void PeerLink::on_closed(const Error& reason) {
   const std::shared_ptr<PeerConnection> ended = std::exchange(connection_, nullptr);
   if (!opened_) context_.counters.dials_failed.add();
-  lost_ = lost_ || opened_;
+  lost_ = lost_ || opened_ || realigned_;
   healthy_ = parting_ = false;
   last_failure_ = reason.message;
   const auto half = static_cast<std::uint64_t>(backoff_.count()) / 2;
@@ -138,16 +160,18 @@ void PeerLink::fail_calls(std::uint64_t given_end, const std::string& reason) {
     counter.add();
     const ErrorCode code =
         lost.perhaps_written ? ErrorCode::connection_lost : ErrorCode::unreachable;
-    lost.done(Error{code, name() + ": " + reason});
+    fail_later(context_, std::move(lost.done), Error{code, name() + ": " + reason});
   }
 }
 
 void PeerLink::tick(Instant now) {
   for (Done& done : calls_.take_expired(now)) {
     context_.counters.calls_timed_out.add();
-    done(Error{ErrorCode::timeout, name() + " did not respond in time"});
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::timeout, name() + " did not respond in time"});
   }
   part_if_done();
+  realign();
   if (connection_)
     connection_->tick(now);
   else if (!ended_ && redials() && now >= retry_at_)

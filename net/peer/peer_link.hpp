@@ -10,6 +10,9 @@
 
 namespace ouro::net {
 
+/// Passes `error` to `done` in a later turn, so that the caller's state is not re-entered.
+void fail_later(PeerContext& context, PendingCalls::Done done, Error error);
+
 /// For use on the context's executor. Everything it sends is a request and everything it receives
 /// an answer: what the peer asks comes on connections that the peer dials.
 class PeerLink final : public PeerConnection::Events {
@@ -19,7 +22,7 @@ class PeerLink final : public PeerConnection::Events {
   PeerLink(PeerContext& context, PeerAddress address, PeerLane lane);
   ~PeerLink() override;
 
-  /// See Peers::call; `done` gets the outcome, never before this returns if it posts.
+  /// See Peers::send().
   void call(Message request, Instant deadline, Done done);
 
   /// Dials now, whatever it waits for, if there is no connection: the peer was told to be there.
@@ -47,6 +50,7 @@ class PeerLink final : public PeerConnection::Events {
   void on_closed(const Error& reason) override;
 
   void dial();
+  void realign();
   void refuse_request(std::uint64_t stream);
   void begin_to_part();
   void part_if_done();
@@ -60,8 +64,9 @@ class PeerLink final : public PeerConnection::Events {
   const PeerLane lane_;
   std::shared_ptr<PeerConnection> connection_;  // null: not dialled, or lost
   PendingCalls calls_;
-  bool opened_ = false;  // the present or last connection got as far as the peer's Hello
-  bool lost_ = false;    // an open connection ended, at any time
+  bool opened_ = false;     // the present or last connection got as far as the peer's Hello
+  bool lost_ = false;       // an open connection ended, at any time
+  bool realigned_ = false;  // an open connection was closed to dial the present one
   bool ended_ = false;
   bool healthy_ = true;
   bool parting_ = false;  // the peer ends: it gets no more calls, and what it was asked is awaited

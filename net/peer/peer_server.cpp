@@ -26,11 +26,9 @@ Error listen_error(const tcp::endpoint& endpoint, const error_code& error) {
                    (taken ? " (another process listens there: choose another port)" : "")};
 }
 
-Task<Message> ask_handler(PeerHandler& handler, NodeId from, const std::string& key,
-                          Message request, Instant deadline) {
-  if (from == NodeId{0} && !key.empty())
-    return handler.answer_stranger(key, std::move(request), deadline);
-  return handler.answer(from, std::move(request), deadline);
+Task<void> respond_when_done(Task<Message> answer, PeerHandler::Respond respond) {
+  Message reply = co_await std::move(answer);
+  respond(std::move(reply));
 }
 
 }  // namespace
@@ -315,23 +313,28 @@ void PeerServer::begin(std::shared_ptr<Session> session, Frame frame) {
                     Error{ErrorCode::busy, "too many requests are waiting on a peer"});
     return;
   }
-  nursery_.spawn(answer(std::move(session), std::move(frame), deadline, counted));
+  Nursery::Ticket running = nursery_.ticket();
+  if (!running) return;
+  const NodeId from = session->peer();
+  const std::string& key = session->connection().peer_key();
+  PeerHandler::Respond respond = [this, session = std::move(session), stream = frame.header.stream,
+                                  counted, held = std::move(running)](const Message& message) {
+    reply(*session, stream, message);
+    session->finished(counted);
+  };
+  if (from != NodeId{0} && handler_->try_start(from, frame.message, deadline, respond)) return;
+  Task<Message> answer = from == NodeId{0} && !key.empty()
+                             ? handler_->answer_stranger(key, std::move(frame.message), deadline)
+                             : handler_->answer(from, std::move(frame.message), deadline);
+  nursery_.spawn(respond_when_done(std::move(answer), std::move(respond)));
 }
 
-Task<void> PeerServer::answer(std::shared_ptr<Session> session, Frame frame, Instant deadline,
-                              ServedBudget::Request counted) {
-  const std::string& key = session->connection().peer_key();
-  Task<Message> answering =
-      ask_handler(*handler_, session->peer(), key, std::move(frame.message), deadline);
-  Message reply = co_await std::move(answering);
-  if (reply.kind == not_served_kind) {
-    session->refuse(frame.header.stream,
-                    Error{ErrorCode::unreachable, "the node does not serve this request type yet"});
-  } else {
-    context_.counters.requests_served.add();
-    session->reply(frame.header.stream, reply);
-  }
-  session->finished(counted);
+void PeerServer::reply(Session& session, std::uint64_t stream, const Message& message) {
+  if (message.kind == not_served_kind)
+    return session.refuse(
+        stream, Error{ErrorCode::unreachable, "the node does not serve this request type yet"});
+  context_.counters.requests_served.add();
+  session.reply(stream, message);
 }
 
 void PeerServer::tick(Instant now) {

@@ -80,8 +80,7 @@ class PeerServer final : public std::enable_shared_from_this<PeerServer> {
   bool is_awaited() const;
   void ended(std::uint64_t session, const Error& reason);
   void begin(std::shared_ptr<Session> session, Frame frame);
-  Task<void> answer(std::shared_ptr<Session> session, Frame frame, Instant deadline,
-                    ServedBudget::Request counted);
+  void reply(Session& session, std::uint64_t stream, const Message& message);
 
   PeerContext& context_;
   PeerHandler* handler_ = nullptr;

@@ -51,6 +51,7 @@ struct PeerTransport::Impl : std::enable_shared_from_this<PeerTransport::Impl> {
   PeerLink& link(Peer& peer, PeerLane lane);
   void connect(NodeId peer);
   void set_idle_heartbeat();
+  std::function<void(HandedOver)> taker() const;
   void wake_at(Instant due);
   void tick();
   void stop(const std::string& reason);
@@ -73,9 +74,10 @@ void PeerTransport::Impl::call(NodeId to, PeerLane lane, Message request, Instan
   const auto found = peers.find(to);
   if (!running || found == peers.end()) {
     context.counters.calls_unreachable.add();
-    done(Error{ErrorCode::unreachable,
-               running ? "node " + std::to_string(to_integer(to)) + " has no known address"
-                       : std::string("the peer transport is not running")});
+    fail_later(context, std::move(done),
+               Error{ErrorCode::unreachable,
+                     running ? "node " + std::to_string(to_integer(to)) + " has no known address"
+                             : std::string("the peer transport is not running")});
     return;
   }
   link(found->second, lane).call(std::move(request), deadline, std::move(done));
@@ -224,14 +226,25 @@ void PeerTransport::set_identity(const PeerIdentity& identity) {
   impl_->context.identity = identity;
 }
 
-void PeerTransport::hand_control_to(PeerTransport& control) {
+std::function<void(HandedOver)> PeerTransport::Impl::taker() const {
   // The server is looked at on its own loop only.
-  impl_->context.hand_over = [executor = control.impl_->context.executor,
-                              weak = control.impl_->server->weak_from_this()](HandedOver handed) {
+  return [executor = context.executor, weak = server->weak_from_this()](HandedOver handed) {
     asio::post(executor, [weak, handed = std::move(handed)]() mutable {
-      if (const std::shared_ptr<PeerServer> server = weak.lock()) server->take(std::move(handed));
+      if (const std::shared_ptr<PeerServer> alive = weak.lock()) alive->take(std::move(handed));
     });
   };
+}
+
+void PeerTransport::hand_control_to(PeerTransport& control) {
+  impl_->context.hand_over = control.impl_->taker();
+}
+
+void PeerTransport::add_data_loop(PeerTransport& loop) {
+  impl_->context.data_loops.push_back(&loop == this ? nullptr : loop.impl_->taker());
+}
+
+void PeerTransport::set_loop_position(std::uint8_t position) {
+  impl_->context.loop_position = position;
 }
 
 void PeerTransport::tell_arrivals_to(PeerTransport& other) {
@@ -243,12 +256,8 @@ void PeerTransport::tell_arrivals_to(PeerTransport& other) {
   });
 }
 
-Task<Result<Message>> PeerTransport::call(NodeId peer, PeerLane lane, Message request,
-                                          Instant deadline) {
-  return await_reply<Result<Message>>([impl = impl_, peer, lane, request = std::move(request),
-                                       deadline](Reply<Result<Message>> reply) mutable {
-    impl->call(peer, lane, std::move(request), deadline, std::move(reply));
-  });
+void PeerTransport::send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) {
+  impl_->call(peer, lane, std::move(request), deadline, std::move(done));
 }
 
 Task<Result<Message>> PeerTransport::introduce(std::string host, std::uint16_t port,

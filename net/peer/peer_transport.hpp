@@ -43,14 +43,18 @@ class PeerTransport final : public Peers {
   /// connection comes any more.
   void tell_arrivals_to(PeerTransport& other);
 
-  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
-                             Instant deadline) override;
+  /// Before start(), once for each data loop in order, this one included: a connection that names
+  /// that loop's position goes to it.
+  void add_data_loop(PeerTransport& loop);
+
+  void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) override;
   Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
                                   Instant deadline) override;
   bool reachable(NodeId peer) const override;
   bool was_lost(NodeId peer) const override;
   void serve(PeerHandler& handler) override;
   void set_addresses(std::vector<PeerAddress> peers) override;
+  void set_loop_position(std::uint8_t position) override;
   std::string own_key() const override;
   void set_keys(const PeerKeys& keys) override;
 

@@ -34,13 +34,26 @@ HttpResponse undecided() {
   return response;
 }
 
-Task<HttpResponse> ready(HttpResponse response) { co_return response; }
+Continuation reject(const Problem& problem, const Asked& asked, HttpResponse& response) {
+  response = problem_response(problem, asked);
+  return {};
+}
+
+bool has_encoded_body(const Route& route, const HttpHead& head) {
+  return route.body_max > 0 && needs_decoding(head);
+}
 
 Task<HttpResponse> run_route(const Route& route, Call call) {
-  if (route.body_max > 0 && needs_decoding(call.request.head))
-    return decode_and_run(route, std::move(call));
-  const Action& action = route.action;
-  return action.waiting != nullptr ? action.waiting(std::move(call)) : ready(action.at_once(call));
+  if (has_encoded_body(route, call.request.head)) return decode_and_run(route, std::move(call));
+  return route.action.run(std::move(call));
+}
+
+Continuation start_route(const Route& route, Call& call, HttpResponse& response) {
+  if (needs_supervision(call.caller))
+    return respond_later(run_supervised(run_route, std::move(call)), response);
+  if (has_encoded_body(route, call.request.head))
+    return respond_later(decode_and_run(route, std::move(call)), response);
+  return route.action.start(call, response);
 }
 
 std::optional<Problem> problem_with_body(const HttpHead& head, const Route& route) {
@@ -90,28 +103,28 @@ bool is_about_data(std::string_view route) {
   return route.starts_with("/v1/kv/") || route == "/v1/batch" || route.starts_with("/v1/txn/");
 }
 
-std::string_view field_of(const HttpResponse& response, std::string_view name) {
-  for (const auto& [field, value] : response.fields)
-    if (field == name) return value;
-  return {};
-}
-
-/// The answer of a request that is followed, whose span ends with it.
-Task<HttpResponse> followed(Task<HttpResponse> answer, OpenSpan span) {
-  HttpResponse response = co_await std::move(answer);
+/// The response to a request that is followed, whose span ends with it.
+Continuation followed(Continuation rest, const HttpResponse& response, OpenSpan span) {
+  if (rest.valid()) co_await std::move(rest);
   span.note("http.response.status_code", std::int64_t{response.status});
   if (response.status >= 500) span.fail();
-  co_return response;
+  span.end();
+}
+
+/// 15 digits: the longest string that needs no allocation.
+std::string new_request_id(std::uint64_t random) {
+  std::string id(15, '0');
+  for (auto digit = id.rbegin(); digit != id.rend(); ++digit, random >>= 4)
+    *digit = "0123456789abcdef"[random & 15];
+  return id;
 }
 
 }  // namespace
 
 Asked Handler::asked(const HttpHead& head) {
-  Asked asked{head.method, {}};
   const std::string_view given = head.field("X-Request-Id");
-  // 15 digits: the longest string that needs no allocation.
-  asked.request_id =
-      is_request_id(given) ? std::string(given) : hex16(services_.random.next()).substr(1);
+  Asked asked{head.method,
+              is_request_id(given) ? std::string(given) : new_request_id(services_.random.next())};
   const std::string_view parent = head.field("traceparent");
   if (parent.data() == nullptr) return asked;
   asked.trace = parse_traceparent(parent).value_or(TraceContext());
@@ -179,55 +192,60 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   return admission;
 }
 
-Task<HttpResponse> Handler::answer(HttpRequest& request) {
-  return request.head.route == &undecided_route ? answer_when_confirmed(request)
-                                                : dispatch(request, true);
+Task<HttpResponse> Handler::answer(HttpRequest& request) { return answer_by_start(request); }
+
+Continuation Handler::start(HttpRequest& request, HttpResponse& response) {
+  return request.head.route == &undecided_route ? answer_when_confirmed(request, response)
+                                                : dispatch(request, response, true);
 }
 
-Task<HttpResponse> Handler::answer_when_confirmed(HttpRequest& request) {
+Continuation Handler::answer_when_confirmed(HttpRequest& request, HttpResponse& response) {
   static_cast<void>(co_await gate_->confirm_grants(request.received));  // authenticate() finds out
   const HttpHead& head = request.head;
-  if (head.route != &undecided_route) co_return co_await dispatch(request, false);
+  if (head.route != &undecided_route) {
+    Continuation rest = dispatch(request, response, false);
+    if (rest.valid()) co_await std::move(rest);
+    co_return;
+  }
   const Route* const route = route_of(head.method, head.target);
   const Checked<Caller> caller = gate_->authenticate(head, route, request.received);
-  if (caller) co_return undecided();
+  response = undecided();
+  if (caller) co_return;
   const Asked asked = this->asked(head);
   gate_->record_refusal({Caller(gate_, route, nullptr), head, asked.request_id}, caller.error());
-  co_return problem_response(caller.error(), asked);
+  response = problem_response(caller.error(), asked);
 }
 
-Task<HttpResponse> Handler::dispatch(HttpRequest& request, bool may_wait) {
+Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, bool may_wait) {
   const HttpHead& head = request.head;
   Asked asked = this->asked(head);
   const Checked<Match> match = match_of(head);
-  if (!match) return ready(problem_response(match.error(), asked));
+  if (!match) return reject(match.error(), asked, response);
   const Route& route = *match->route;
   Checked<Caller> caller = gate_ != nullptr ? gate_->authenticate(head, &route, request.received)
                                             : Caller(nullptr, &route, nullptr);
   if (!caller) {
     if (may_wait && gate_->awaits_token(head, request.received))
-      return answer_when_confirmed(request);
+      return answer_when_confirmed(request, response);
     gate_->record_refusal({Caller(gate_, &route, nullptr), head, asked.request_id}, caller.error());
-    return ready(problem_response(caller.error(), asked));
+    return reject(caller.error(), asked, response);
   }
   Checked<Named> named = read_target(*match, head.target, query_plus_);
-  if (!named) return ready(problem_response(named.error(), asked));
+  if (!named) return reject(named.error(), asked, response);
   if (!route_allows(*caller, named->name))
-    return ready(
-        problem_response(deny_route({*caller, head, asked.request_id}, named->name), asked));
+    return reject(deny_route({*caller, head, asked.request_id}, named->name), asked, response);
   if (const auto problem = problem_with_headers(head, *match->route))
-    return ready(problem_response(*problem, asked));
+    return reject(*problem, asked, response);
   OpenSpan span = follow(head, *match->route, asked);
   Call call{services_,  request, std::move(named->name), std::move(named->query), std::move(asked),
             unpacking_, unsent_, *std::move(caller)};
   audit_route_access(call);
-  Task<HttpResponse> answer = needs_supervision(call.caller)
-                                  ? run_supervised(run_route, std::move(call))
-                                  : run_route(route, std::move(call));
-  if (span) answer = followed(std::move(answer), std::move(span));
+  Continuation rest = start_route(route, call, response);
+  if (span) rest = followed(std::move(rest), response, std::move(span));
+  if (!rest.valid() && !packing_pays(response)) return {};
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
-  return coding == Coding::identity ? std::move(answer)
-                                    : packed(std::move(answer), coding, unsent_);
+  if (coding == Coding::identity) return rest;
+  return pack(std::move(rest), response, coding, unsent_);
 }
 
 void Handler::answered(const HttpHead& head, const HttpResponse& response, Duration taken) {
@@ -238,8 +256,8 @@ void Handler::answered(const HttpHead& head, const HttpResponse& response, Durat
   const bool late = slow_ > Duration() && taken > slow_;
   if (!services_.trouble || route == nullptr || (response.status < 500 && !late)) return;
   if (!is_about_data(route->path)) return;
-  services_.trouble({head.method_name, route->path, field_of(response, "X-Request-Id"),
-                     field_of(response, "traceresponse"), response.status, taken});
+  services_.trouble({head.method_name, route->path, response.fields.find("X-Request-Id"),
+                     response.fields.find("traceresponse"), response.status, taken});
 }
 
 HttpResponse Handler::refuse(unsigned status, std::string_view code, std::string_view detail) {

@@ -32,6 +32,7 @@ class Handler final : public HttpHandler {
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
+  Continuation start(HttpRequest& request, HttpResponse& response) override;
   HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) override;
 
   /// An answer leaves, whoever made it: it is counted, and told if it means trouble.
@@ -43,14 +44,15 @@ class Handler final : public HttpHandler {
   void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
   /// Without a gate every request is allowed. It outlives the handler.
   void set_gate(AccessGate* gate) { gate_ = gate; }
+  void set_reader(kv::EagerReader& reader) { services_.reader = &reader; }
   const Unsent& unsent() const { return unsent_; }
 
  private:
   Asked asked(const HttpHead& head);
   OpenSpan follow(const HttpHead& head, const Route& route, Asked& asked);
   std::optional<HttpResponse> refuse_access(const HttpHead& head, const Checked<Match>& match);
-  Task<HttpResponse> answer_when_confirmed(HttpRequest& request);
-  Task<HttpResponse> dispatch(HttpRequest& request, bool may_wait);
+  Continuation answer_when_confirmed(HttpRequest& request, HttpResponse& response);
+  Continuation dispatch(HttpRequest& request, HttpResponse& response, bool may_wait);
 
   Services services_;
   AccessGate* gate_ = nullptr;

@@ -26,6 +26,7 @@ api_units = {
     'http/read_only.cpp',
     'http/request_body.cpp',
     'http/respond.cpp',
+    'http/route.cpp',
     'http/router.cpp',
     'http/supervision.cpp',
     'http/text.cpp',

@@ -9,6 +9,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <string>
@@ -54,6 +55,25 @@ bool ask_again(ErrorCode code) {
   return code == ErrorCode::not_leader || code == ErrorCode::unreachable;
 }
 
+/// One view behind several reference counts. Every request takes the view, and loops that shared a
+/// count would contend for its cache line.
+class StripedView {
+ public:
+  explicit StripedView(const std::shared_ptr<const View>& view) {
+    struct alignas(64) Owner {
+      std::shared_ptr<const View> view;
+    };
+    for (std::shared_ptr<const View>& stripe : stripes_)
+      stripe = std::shared_ptr<const View>(std::make_shared<Owner>(Owner{view}), view.get());
+  }
+
+  std::shared_ptr<const View> share() const { return stripes_[thread_stripe(stripe_count)]; }
+
+ private:
+  static constexpr unsigned stripe_count = 16;
+  std::array<std::shared_ptr<const View>, stripe_count> stripes_;
+};
+
 }  // namespace
 
 struct ReplicatedMetadata::Impl final : raft::StateMachine {
@@ -89,10 +109,16 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     return {};
   }
 
+  std::shared_ptr<const View> shared_view() const {
+    const auto striped = view.read();
+    return striped.get() == nullptr ? nullptr : striped->share();
+  }
+
   void publish(std::shared_ptr<const State> next) {
-    const std::shared_ptr<const View> before = view.share();
+    const std::shared_ptr<const View> before = shared_view();
     current = next;
-    view.publish(std::make_shared<const View>(view_of(*next, before.get())));
+    view.publish(std::make_shared<const StripedView>(
+        std::make_shared<const View>(view_of(*next, before.get()))));
     state.publish(std::move(next));
     if (changed) changed();
   }
@@ -252,7 +278,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   }
 
   Parts parts;
-  Published<View> view;
+  Published<StripedView> view;
   Published<State> state;
   std::shared_ptr<const State> current;  // the control loop's
   std::deque<std::pair<raft::Index, Result<Applied>>> outcomes;
@@ -302,7 +328,7 @@ Task<void> ReplicatedMetadata::close() {
   return impl_->group.close();
 }
 
-std::shared_ptr<const View> ReplicatedMetadata::view() const { return impl_->view.share(); }
+std::shared_ptr<const View> ReplicatedMetadata::view() const { return impl_->shared_view(); }
 std::shared_ptr<const State> ReplicatedMetadata::state() const { return impl_->state.share(); }
 Status ReplicatedMetadata::health() const { return impl_->health; }
 raft::Group& ReplicatedMetadata::group() { return impl_->group; }

@@ -1,9 +1,3 @@
-# The protobuf messages: generated, and seen by wire.cpp only.
-protoc = find_program('protoc')
-wire_generator = generator(protoc, output: ['@BASENAME@.pb.h', '@BASENAME@.pb.cc'],
-  arguments: ['--proto_path=@SOURCE_DIR@/src/kv/wire', '--cpp_out=@BUILD_DIR@', '@INPUT@'])
-wire_messages = files('wire/messages.proto')
-
 kv_units = {
   'kv_model': files(
     'flow/arc_load.cpp',
@@ -41,7 +35,7 @@ kv_units = {
     'wire/wire.cpp',
     # Apart from their folder, where a file-local name clashes.
     'hints/hint_desk.cpp',
-  ) + [wire_generator.process(wire_messages)],
+  ),
   'kv_replica': files(
     'replica/arc_gate.cpp',
     'replica/arc_upkeep.cpp',
@@ -79,9 +73,12 @@ kv_units = {
     'coordinator/batch_path.cpp',
     'coordinator/coordinator_choice.cpp',
     'coordinator/pending_write.cpp',
+    'coordinator/quorum_read.cpp',
     'coordinator/read_path.cpp',
     'coordinator/replica_fetcher.cpp',
+    'coordinator/replica_service.cpp',
     'coordinator/replicator.cpp',
+    'coordinator/write_dispatcher.cpp',
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',
     'coordinator/write_terms.cpp',
@@ -185,7 +182,7 @@ kv_units = {
 
 kv_libraries = []
 foreach name, sources : kv_units
-  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, runtime, protobuf],
+  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, runtime],
     override_options: no_unity.get(name, []))
 endforeach
-kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, runtime, protobuf])
+kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, runtime])

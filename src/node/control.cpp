@@ -4,6 +4,7 @@
 #include "cluster/state/state_view.hpp"
 #include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
+#include "runtime/hello.hpp"
 #include "runtime/not_served.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -363,9 +364,14 @@ void Control::set_addresses() {
   }
 
   parts_.world.control().peers().set_addresses(peers);
-  for (std::size_t i = 0; i < parts_.world.loop_count(); ++i) {
+  const std::size_t loops = parts_.world.loop_count();
+  for (std::size_t i = 0; i < loops; ++i) {
     Loop& loop = parts_.world.loop(i);
-    post_to(loop.executor(), [&loop, peers] { loop.peers().set_addresses(peers); });
+    const bool named = loops > 1 && state->feature_level >= 3;
+    post_to(loop.executor(), [&loop, peers, position = loop_position(i, loops), named] {
+      if (named) loop.peers().set_loop_position(position);
+      loop.peers().set_addresses(peers);
+    });
   }
 }
 

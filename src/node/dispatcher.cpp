@@ -39,7 +39,7 @@ auto ignoring_sender(Target& target) {
 }  // namespace
 
 Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
-  add(kv::Store::is_request, ignoring_sender(parts_.store));
+  add(kv::ReplicaService::is_request, ignoring_sender(parts_.store.replica()));
   add(kv::PageSource::is_request, ignoring_sender(parts_.many.page_source()));
   add(kv::FeedSource::is_request, ignoring_sender(parts_.many.feed_source()));
   add(kv::BackupPath::is_request, ignoring_sender(parts_.many.backup_source()));
@@ -71,6 +71,13 @@ void Dispatcher::add(bool (*claims)(std::uint16_t kind), Handler handler) {
 Task<Message> Dispatcher::answer(NodeId from, Message request, Instant deadline) {
   const Handler& handler = handlers_[request.kind < kind_limit ? index_[request.kind] : 0];
   return handler(from, std::move(request), deadline);
+}
+
+bool Dispatcher::try_start(NodeId from, Message& request, Instant deadline, Respond& respond) {
+  if (kv::ReplicaService::is_request(request.kind))
+    return parts_.store.replica().try_start(request, deadline, respond);
+  return strong::is_shard_message(request.kind) &&
+         parts_.shards.try_start(from, request, deadline, respond);
 }
 
 bool Dispatcher::parks(const Message& request) const {

@@ -32,6 +32,7 @@ class Dispatcher final : public PeerHandler {
   explicit Dispatcher(Parts parts);
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  bool try_start(NodeId from, Message& request, Instant deadline, Respond& respond) override;
   bool parks(const Message& request) const override;
 
  private:

@@ -485,6 +485,7 @@ void Node::answered(std::size_t loop, const HttpHead& head, const HttpResponse& 
   impl_->shard(loop).http->answered(head, response, taken);
 }
 kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->shard(loop).store; }
+const kv::Statistics& Node::statistics(std::size_t loop) { return impl_->shard(loop).statistics; }
 kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
 kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
 kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }

@@ -31,6 +31,10 @@
 #include <string>
 #include <vector>
 
+namespace ouro::kv {
+struct Statistics;
+}
+
 namespace ouro::strong {
 class Admin;
 struct Report;
@@ -168,6 +172,7 @@ class Node {
   void answered(std::size_t loop, const HttpHead& head, const HttpResponse& response,
                 Duration taken);
   kv::Coordinator& coordinator(std::size_t loop);
+  const kv::Statistics& statistics(std::size_t loop);
   kv::Hints& hints(std::size_t loop);
   kv::Batcher& batcher(std::size_t loop);
   kv::Lister& lister(std::size_t loop);

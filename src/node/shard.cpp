@@ -110,7 +110,12 @@ void Shard::connect(const std::vector<std::unique_ptr<Shard>>& shards, kv::Repai
         kv::HintCourier::Parts{shard->hint_shelf, parts.hint_reader, *shard->hint_taker,
                                shard->loop, parts.metadata, shard->governor, self});
   }
-  for (const auto& shard : shards) shard->build_store(shards, node_repair, observatory);
+  std::vector<kv::Store*> stores;
+  for (const auto& shard : shards) {
+    shard->build_store(shards, node_repair, observatory);
+    stores.push_back(shard->store.get());
+  }
+  for (kv::Store* const store : stores) store->connect(stores);
 }
 
 void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
@@ -205,6 +210,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(*parts_.access, loop.clock());
   http->set_gate(gate.get());
+  http->set_reader(*store);
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());

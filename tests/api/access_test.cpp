@@ -305,8 +305,7 @@ TEST_CASE("the audit log has changes, denials and audited buckets, without keys 
 
 TEST_CASE("the open dashboard page reveals no member's address") {
   Secured node;
-  for (const auto& [name, value] : node.send("", HttpMethod::get, "/ui/").fields)
-    CHECK_FALSE(has(value, "10.0.0.1"));
+  CHECK_FALSE(has(std::string(node.send("", HttpMethod::get, "/ui/").fields.text()), "10.0.0.1"));
 }
 
 TEST_CASE("diagnostics name only the keys that the caller may see") {

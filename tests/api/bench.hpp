@@ -53,8 +53,8 @@ class LiteralCoordinator final : public kv::Coordinator {
 /// A network in which only node 2 answers, or all do.
 class TwoOfThree final : public Peers {
  public:
-  Task<Result<Message>> call(NodeId, PeerLane, Message, Instant) override {
-    co_return Error{ErrorCode::unreachable, "nobody"};
+  void send(NodeId, PeerLane, Message, Instant, Done done) override {
+    done(Error{ErrorCode::unreachable, "nobody"});
   }
   Task<Result<Message>> introduce(std::string, std::uint16_t, Message, Instant) override {
     co_return Error{ErrorCode::unreachable, "nobody"};

@@ -32,9 +32,7 @@ HttpResponse answer(const HttpHead& head) {
 }
 
 std::string field(const HttpResponse& response, std::string_view name) {
-  for (const auto& [key, value] : response.fields)
-    if (key == name) return value;
-  return {};
+  return std::string(response.fields.find(name));
 }
 
 }  // namespace

@@ -166,10 +166,10 @@ TEST_CASE("a request whose handler failed may have been applied") {
 
 TEST_CASE("every answer has a request id of its own") {
   Bench bench;
-  const auto id_of = [](const HttpResponse& response) { return response.fields.front().second; };
+  const auto id_of = [](const HttpResponse& response) { return response.fields[0].second; };
   const HttpResponse first = bench.ask(HttpMethod::get, "/livez");
   const HttpResponse second = bench.ask(HttpMethod::get, "/livez");
-  CHECK(first.fields.front().first == "X-Request-Id");
+  CHECK(first.fields[0].first == "X-Request-Id");
   CHECK(id_of(first).size() == 15);
   CHECK(id_of(first) != id_of(second));
 }

@@ -25,9 +25,7 @@ std::string code_of(const HttpResponse& response) {
 }
 
 std::string field(const HttpResponse& response, std::string_view name) {
-  for (const auto& [key, value] : response.fields)
-    if (key == name) return value;
-  return {};
+  return std::string(response.fields.find(name));
 }
 
 HttpResponse put(Bench& bench, std::string body, Fields fields) {
@@ -95,10 +93,9 @@ TEST_CASE("what unpacks to more than a value may have is refused") {
     HttpResponse big;
     big.set("Content-Type", "text/plain");
     big.body = SharedBytes(std::string(4 << 20, 'x'));
-    const auto give = [](HttpResponse response) -> Task<HttpResponse> { co_return response; };
-    auto small = sim::run(bench.scheduler, bench.life, packed(give(big), coding, Unsent(0)),
-                          std::chrono::hours(1));
-    REQUIRE(small.has_value());
+    REQUIRE(sim::run(bench.scheduler, bench.life, pack({}, big, coding, Unsent(0)),
+                     std::chrono::hours(1)));
+    const HttpResponse* const small = &big;
     REQUIRE(small->body.size() < 100'000);
     const std::string once(small->body.view());
     const std::string name = field(*small, "Content-Encoding");

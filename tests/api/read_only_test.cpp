@@ -68,7 +68,7 @@ TEST_CASE("answers of a node that is read-only say so") {
   };
   const auto response = answer();
   REQUIRE(response.has_value());
-  CHECK(response->fields.back() == std::pair<std::string, std::string>("Ouro-Access", "read"));
+  CHECK(response->fields.find("Ouro-Access") == "read");
   closed = false;  // while it runs
   CHECK(answer()->fields.empty());
 }

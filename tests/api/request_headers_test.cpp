@@ -18,9 +18,7 @@ std::string problem_code(const HttpResponse& response) {
 }
 
 std::string header_of(const HttpResponse& response, std::string_view name) {
-  for (const auto& [key, value] : response.fields)
-    if (key == name) return value;
-  return {};
+  return std::string(response.fields.find(name));
 }
 
 std::string sample_target(const Route& route) {
@@ -37,11 +35,10 @@ std::string compressed_with(Bench& bench, Coding coding, std::string text) {
   HttpResponse plain;
   plain.set("Content-Type", "text/plain");
   plain.body = SharedBytes(std::move(text));
-  const auto give = [](HttpResponse response) -> Task<HttpResponse> { co_return response; };
-  const auto small =
-      sim::run(bench.scheduler, bench.life, packed(give(plain), coding, Unsent(0)), 1h);
-  REQUIRE((small && small->body.size() < plain.body.size()));
-  return std::string(small->body.view());
+  const std::size_t size = plain.body.size();
+  REQUIRE(sim::run(bench.scheduler, bench.life, pack({}, plain, coding, Unsent(0)), 1h));
+  REQUIRE(plain.body.size() < size);
+  return std::string(plain.body.view());
 }
 
 void store_values(Bench& bench, std::size_t count, const std::string& meta = "") {

@@ -152,8 +152,7 @@ TEST_CASE("a POST stores its value under a new key and says which") {
   REQUIRE(bench.coordinator.had_put.has_value());
   CHECK(bench.coordinator.had_put->value.view() == "bytes");
   const std::string place = "/v1/kv/users/" + bench.coordinator.had_put->name.key;
-  CHECK(std::ranges::count(response.fields,
-                           std::pair<std::string, std::string>("Location", place)) == 1);
+  CHECK(std::ranges::count(response.fields, HttpFields::Field("Location", place)) == 1);
 }
 
 TEST_CASE("a key made by the server is a UUID that sorts by time") {

@@ -19,7 +19,7 @@ const Asked asked_delete{HttpMethod::del, "request"};
 
 std::string field(const HttpResponse& response, const std::string& name) {
   for (const auto& [field_name, value] : response.fields)
-    if (field_name == name) return value;
+    if (field_name == name) return std::string(value);
   return "(absent)";
 }
 

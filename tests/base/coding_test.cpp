@@ -54,5 +54,19 @@ TEST_CASE("big-endian numbers sort as bytes") {
   CHECK(small < large);
 }
 
+TEST_CASE("a writer appends the same bytes as the functions, and no more") {
+  std::string plain = "x", written = "x";
+  put_fixed<std::uint32_t>(plain, 7);
+  put_varint(plain, std::numeric_limits<std::uint64_t>::max());
+  put_sized(plain, "lisbon");
+  {
+    Writer writer(written, 100);
+    writer.fixed<std::uint32_t>(7);
+    writer.varint(std::numeric_limits<std::uint64_t>::max());
+    writer.sized("lisbon");
+  }
+  CHECK(written == plain);
+}
+
 }  // namespace
 }  // namespace ouro::coding_test

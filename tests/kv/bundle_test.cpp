@@ -15,6 +15,12 @@ Message message(std::uint16_t kind, std::string meta, std::string attached) {
   return message;
 }
 
+Message bundle(BundleKind kind, const std::vector<Message>& parts) {
+  Packer packer(kind, parts.size());
+  for (const Message& part : parts) packer.add(part);
+  return packer.take();
+}
+
 /// As it arrives: with one piece at most.
 Message sent(Message message) {
   std::string bytes;
@@ -27,15 +33,17 @@ Message sent(Message message) {
 TEST_CASE("a bundle's messages arrive as they were sent, in their order") {
   const std::vector<Message> parts{message(1, "one", "value"), message(3, "", ""),
                                    message(1, "three", std::string(5000, 'x'))};
-  const auto read = unbundle(BundleKind::together, sent(bundle(BundleKind::together, parts)));
+  const Message received = sent(bundle(BundleKind::together, parts));
+  const auto read = unbundle(BundleKind::together, received);
   REQUIRE(read.has_value());
   REQUIRE(read->size() == parts.size());
   for (std::size_t i = 0; i < parts.size(); ++i) {
     CHECK((*read)[i].kind == parts[i].kind);
     CHECK((*read)[i].meta == parts[i].meta);
-    CHECK((*read)[i].attachment_size() == parts[i].attachment_size());
+    CHECK((*read)[i].attachment_size == parts[i].attachment_size());
   }
-  CHECK((*read)[0].attachment.front().view() == "value");
+  CHECK((*read)[0].attachment().view() == "value");
+  CHECK((*read)[2].attachment().view() == std::string(5000, 'x'));
   CHECK(unbundle(BundleKind::answers, bundle(BundleKind::answers, {}))->empty());
 }
 

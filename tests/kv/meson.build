@@ -1,3 +1,10 @@
+# The generated code is the reference for the hand-written codec of src/kv/wire.
+wire_generator = generator(find_program('protoc'), output: ['@BASENAME@.pb.h', '@BASENAME@.pb.cc'],
+  arguments: ['--proto_path=@SOURCE_DIR@/src/kv/wire', '--cpp_out=@BUILD_DIR@', '@INPUT@'])
+suites += {'wire_schema': [
+  files('wire_schema_test.cpp') + [wire_generator.process(files('../../src/kv/wire/messages.proto'))],
+  [kv, protobuf]]}
+
 suites += {'kv': [
   files(
     'arc_load_test.cpp',

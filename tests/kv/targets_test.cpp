@@ -9,7 +9,12 @@ namespace ouro::kv::targets_test {
 namespace {
 
 using namespace std::chrono_literals;
-using Nodes = std::vector<NodeId>;
+struct Nodes : std::vector<NodeId> {
+  using std::vector<NodeId>::vector;
+  friend bool operator==(const NodeList& found, const Nodes& wanted) {
+    return std::ranges::equal(found, wanted);
+  }
+};
 
 Reachable all_but(Nodes away) {
   return [away](NodeId node) { return std::find(away.begin(), away.end(), node) == away.end(); };

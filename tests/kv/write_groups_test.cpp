@@ -67,20 +67,25 @@ TEST_CASE("a group has the earliest deadline of its writes") {
 
 TEST_CASE("one request is sent as itself, and several as a bundle") {
   const Message request = encode(WriteOrder());
-  CHECK(RequestPacker(request, 1).take().kind == request.kind);
-  RequestPacker packer(request, 2);
-  packer.add(request);
-  const Message packed = packer.take();
-  const Message expected = bundle(BundleKind::together, {request, request});
-  CHECK((packed.kind == expected.kind && packed.meta == expected.meta));
+  Packer one = Packer::of_requests(BundleKind::together, 1);
+  one.add(request);
+  CHECK(one.take().kind == request.kind);
+  Packer two = Packer::of_requests(BundleKind::together, 2);
+  two.add(request);
+  two.add(request);
+  const Message packed = two.take();
+  CHECK(unbundle(BundleKind::together, packed)->size() == 2);
 }
 
 TEST_CASE("only a refused bundle is known not to have been carried out") {
   const auto refused = unpack_replies(refusal(), 2);
   REQUIRE(refused);
   CHECK(std::ranges::count_if(*refused, is_left_out) == 2);
-  CHECK_FALSE(unpack_replies(bundle(BundleKind::answers, {left_out()}), 2));
-  CHECK_FALSE(unpack_replies({static_cast<std::uint16_t>(BundleKind::answers), "junk", {}}, 2));
+  Packer too_few(BundleKind::answers, 1);
+  too_few.add(left_out());
+  CHECK_FALSE(unpack_replies(too_few.take(), 2));
+  CHECK_FALSE(
+      unpack_replies(Message{static_cast<std::uint16_t>(BundleKind::answers), "junk", {}}, 2));
 }
 
 TEST_CASE("the next coordinator is asked only after a definite refusal") {

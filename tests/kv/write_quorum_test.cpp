@@ -130,8 +130,8 @@ TEST_CASE("votes never grow fewer, and their number decides the state") {
   }
 }
 
-std::vector<NodeId> nodes(std::initializer_list<std::uint32_t> ids) {
-  std::vector<NodeId> made;
+NodeList nodes(std::initializer_list<std::uint32_t> ids) {
+  NodeList made;
   for (const std::uint32_t id : ids) made.push_back(NodeId(id));
   return made;
 }

@@ -18,9 +18,8 @@ class KeyedPeers final : public Peers, private PeerHandler {
  public:
   KeyedPeers(Peers& inner, const std::string& key) : inner_(inner), key_(key) {}
 
-  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
-                             Instant deadline) override {
-    return inner_.call(peer, lane, std::move(request), deadline);
+  void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) override {
+    inner_.send(peer, lane, std::move(request), deadline, std::move(done));
   }
   Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
                                   Instant deadline) override {

@@ -1,5 +1,6 @@
 // Single and batched writes take one path through a simulated cluster.
 #include "kv/coordinator/together.hpp"
+#include "kv/flow/statistics.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/replica/home_map.hpp"
 #include "kv/wire/bundle.hpp"
@@ -177,6 +178,50 @@ TEST_CASE("writes are coordinated evenly on all loops of all nodes") {
     CHECK(writes.size() == nodes * loops);
     for (const auto& [where, count] : writes) CHECK(count <= arcs / (nodes * loops) + 1);
   }
+}
+
+/// Of a burst of single writes that arrive evenly on all loops of all nodes.
+struct Burst {
+  double writes_per_message = 0;
+  double hops_per_write = 0;
+};
+
+Burst burst_on(std::size_t loops, std::size_t writes_per_loop) {
+  Writers writers({.loops = loops, .arcs = 64});
+  SimCluster& cluster = writers.cluster;
+  cluster.scheduler().run_for(10s);  // until no replica counts as behind
+  const Keys keys = writers.keys(3 * loops * writes_per_loop);
+  std::vector<std::shared_ptr<const std::optional<kv::Outcome<kv::Written>>>> puts;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const NodeId node = cluster.nodes()[i % 3];
+    const std::size_t loop = i / 3 % loops;
+    sim::SimWorld& world = cluster.machine(node).world();
+    kv::Put put = Writers::put_of(keys[i], {});
+    put.deadline = world.loop(loop).clock().now() + 5s;
+    puts.push_back(sim::start(cluster.scheduler(), world.life(),
+                              cluster.node(node).coordinator(loop).put(std::move(put))));
+  }
+  cluster.scheduler().run_for(5s);
+  CHECK(std::ranges::all_of(puts, [](const auto& put) { return *put && put->value(); }));
+  double frames = 0, messages = 0, hops = 0;
+  for (const NodeId node : cluster.nodes())
+    for (std::size_t loop = 0; loop < loops; ++loop) {
+      const kv::Statistics& counts = cluster.node(node).statistics(loop);
+      frames += static_cast<double>(counts.frames_sent.value());
+      messages += static_cast<double>(counts.frame_messages.value());
+      hops += static_cast<double>(counts.loop_hops.value());
+    }
+  return {frames / messages, hops / static_cast<double>(keys.size())};
+}
+
+TEST_CASE("with 16 loops a write makes one hop at most, and groups stay as large as with one") {
+  constexpr std::size_t writes_per_loop = 60;
+  const Burst one = burst_on(1, writes_per_loop), sixteen = burst_on(16, writes_per_loop);
+  CAPTURE(one.writes_per_message, sixteen.writes_per_message, sixteen.hops_per_write);
+  CHECK(one.hops_per_write == 0);
+  CHECK(sixteen.hops_per_write <= 1);
+  CHECK(sixteen.writes_per_message > 3);
+  CHECK(sixteen.writes_per_message > 0.75 * one.writes_per_message);
 }
 
 }  // namespace

@@ -31,13 +31,13 @@ if get_option('b_sanitize').contains('address')
   }
   decoder_libraries = []
   foreach unit, names : decoder_units
-    sources = unit == 'kv_decoders' ? [wire_generator.process(wire_messages)] : []
+    sources = []
     foreach name : names
       sources += files('../../src' / name + '.cpp')
     endforeach
     # The decoders of src/kv share file-local names.
     decoder_libraries += static_library(unit, sources, override_options: unit == 'kv_decoders' ? ['unity=off'] : [],
-      dependencies: [cluster, json, fmt, protobuf, libcrypto, zlib, zstd, expat])
+      dependencies: [cluster, json, fmt, libcrypto, zlib, zstd, expat])
   endforeach
   decoders = declare_dependency(link_with: decoder_libraries, dependencies: cluster)
 

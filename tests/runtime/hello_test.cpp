@@ -75,5 +75,21 @@ TEST_CASE("a stranger's request is small and has no attachment") {
   CHECK_FALSE(stranger_may_ask(request));
 }
 
+TEST_CASE("a loop's position names the same loop of a node with as many loops") {
+  for (std::size_t count = 1; count <= 255; ++count)
+    for (std::size_t index = 0; index < count; ++index) {
+      CAPTURE(count, index);
+      REQUIRE(loop_position(index, count) != 0);
+      REQUIRE(loop_at(loop_position(index, count), count) == index);
+    }
+}
+
+TEST_CASE("a loop's position names the loop with the same part of the ring on any node") {
+  CHECK(loop_at(loop_position(3, 16), 4) == 0);
+  CHECK(loop_at(loop_position(4, 16), 4) == 1);
+  CHECK(loop_at(255, 1000) < 1000);
+  CHECK(loop_position(999, 1000) == 255);
+}
+
 }  // namespace
 }  // namespace ouro::hello_test

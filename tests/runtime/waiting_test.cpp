@@ -1,6 +1,7 @@
 // Inboxes, nurseries and replies: the ways in which a coroutine waits.
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/mailbox.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/reply.hpp"
 #include "sim/clock.hpp"
@@ -187,6 +188,49 @@ TEST_CASE("a task can run on another executor and bring its result back") {
   sim::SimClock other_clock(bench.scheduler, sim::outside);
   const asio::any_io_executor other = bench.scheduler.executor(sim::outside);
   CHECK(*bench.run(on_executor(other, name_of_life(other_clock))) == "elsewhere");
+}
+
+TEST_CASE("a mailbox runs what has gathered in one turn, in order") {
+  Bench bench;
+  const Mailbox mailbox(bench.scheduler.executor(bench.life));
+  std::string order;
+  for (const char letter : {'a', 'b', 'c'}) mailbox.post([&order, letter] { order += letter; });
+  CHECK(bench.scheduler.step());
+  CHECK(order == "abc");
+  mailbox.post([&order] { order += 'd'; });
+  CHECK(bench.scheduler.step());
+  CHECK(order == "abcd");
+}
+
+TEST_CASE("the work in a mailbox ends with its world") {
+  Bench bench;
+  const Mailbox mailbox(bench.scheduler.executor(bench.life));
+  const auto owned = std::make_shared<int>();
+  mailbox.post([owned] {});
+  bench.scheduler.kill(bench.life);
+  CHECK(owned.use_count() == 1);
+  mailbox.post([owned] {});
+  CHECK(owned.use_count() == 1);
+}
+
+Task<bool> close_and_confirm(Nursery& nursery) {
+  co_await nursery.close();
+  co_return true;
+}
+
+TEST_CASE("a nursery closes only when its tickets are gone, and they may still spawn") {
+  Bench bench;
+  Nursery nursery(bench.scheduler.executor(bench.life), bench.clock);
+  std::optional<Nursery::Ticket> ticket(nursery.ticket());
+  const auto closed = sim::start(bench.scheduler, bench.life, close_and_confirm(nursery));
+  bench.scheduler.run_for(1s);
+  CHECK_FALSE(nursery.ticket());
+  ticket->spawn(sleep_until(bench.clock, bench.clock.now() + 5s));
+  ticket.reset();
+  bench.scheduler.run_for(4s);
+  CHECK_FALSE(*closed);
+  bench.scheduler.run_for(2s);
+  CHECK(*closed);
 }
 
 }  // namespace

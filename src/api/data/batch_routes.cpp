@@ -101,7 +101,7 @@ Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response
     if (named) {
       Call call{whole.services, request,         std::move(named->name), std::move(named->query),
                 asked,          whole.unpacking, whole.unsent,           whole.caller};
-      response = co_await match->route->action.waiting(std::move(call));
+      response = co_await match->route->action.run(std::move(call));
       if (gets) response = batch.keep(std::move(response), asked);
       co_return;
     }
@@ -137,7 +137,8 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (kv::check_name(item.name) || is_strong_bucket(batch.services, item.name.bucket))
     return std::nullopt;
   HttpRequest request = request_of(batch, item);
-  Checked<KvOrder> order = read_order(request, item.name, {}, *batch.services.metadata.view());
+  Checked<KvOrder> order =
+      read_order(request, kv::KeyName(item.name), {}, *batch.services.metadata.view());
   if (!order) return std::nullopt;
   auto* const put = std::get_if<kv::Put>(&order->operation);
   auto* const remove = std::get_if<kv::Remove>(&order->operation);

@@ -40,7 +40,7 @@ kv::WriteTerms write_terms(const KvTerms& terms, const KvFields& fields) {
   return {terms.pw, terms.durability, terms.sloppy, std::string(fields.idempotency_key)};
 }
 
-kv::Put put_of(HttpRequest& request, kv::KeyName name, const KvTerms& terms, KvFields& fields) {
+kv::Put put_of(HttpRequest& request, kv::KeyName&& name, const KvTerms& terms, KvFields& fields) {
   kv::Put put{std::move(name),
               std::move(request.body),
               stored_content_type(fields),
@@ -68,7 +68,7 @@ Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
                  "Ouro-TTL must be a number of seconds up to 100 years, 0 for no expiry, or keep");
 }
 
-Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
+Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view) {
   Checked<KvFields> fields = read_fields(request.head);

@@ -37,7 +37,7 @@ Task<void> add_digest(kv::FoundValue& value);
 
 /// Takes the body of a PUT or POST as it is: what was encoded must have been decoded. Problems:
 /// those of read_fields() and read_terms(), bad_ttl and cas_needs_strong.
-Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName name,
+Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view);
 

@@ -6,6 +6,7 @@
 #include "api/http/value_meta.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <memory>
 #include <optional>
 #include <utility>
 #include "api/http/negotiation.hpp"
@@ -23,6 +24,50 @@ void tell_timing(HttpResponse& response, const kv::Journey& journey, const Call&
   set_timing(response, journey, call.services.clock.now() - call.request.received);
 }
 
+/// A GET or a HEAD. It stays in one place, as the coordinator refers to it if the read has to wait.
+struct ValueRead {
+  explicit ValueRead(Call& call)
+      : services(call.services),
+        request(call.request),
+        unsent(call.unsent),
+        order(order_of(call)),
+        journey(journey_of(call)),
+        asked(std::move(call.asked)) {}
+
+  const Services& services;
+  const HttpRequest& request;
+  const Unsent& unsent;
+  Checked<KvOrder> order;
+  kv::Journey journey;
+  Asked asked;
+  kv::Outcome<kv::Found> found;
+};
+
+Continuation get_from_coordinator(ValueRead& read, kv::Get get) {
+  read.found = co_await read.services.coordinator.get(std::move(get), &read.journey);
+}
+
+void respond(ValueRead& read, HttpResponse& response) {
+  KvFields& fields = read.order->fields;
+  std::string accept;
+  if (read.found && read.found->values.size() > 1) {
+    accept = joined_field(read.request.head, "Accept");
+    fields.accept = accept;
+  }
+  response = response_of(std::move(read.found), fields, read.asked);
+  read.unsent.count(response, read.asked);
+  set_timing(response, read.journey, read.services.clock.now() - read.request.received);
+}
+
+Continuation respond_when_read(std::unique_ptr<ValueRead> read, Continuation rest,
+                               HttpResponse& response) {
+  if (rest.valid()) co_await std::move(rest);
+  kv::Outcome<kv::Found>& found = read->found;
+  const bool wants_digest = wants_sha256(read->order->fields.want_repr_digest);
+  if (wants_digest && found && found->values.size() == 1) co_await add_digest(found->values[0]);
+  respond(*read, response);
+}
+
 }  // namespace
 
 Task<void> add_digest(kv::FoundValue& value) {
@@ -31,25 +76,22 @@ Task<void> add_digest(kv::FoundValue& value) {
   add_meta(value.meta, meta_sha256, digest);
 }
 
-Task<HttpResponse> get_value(Call call) {
+Continuation get_value(Call& call, HttpResponse& response) {
   if (is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await get_strong_value(std::move(call));
-  Checked<KvOrder> order = order_of(call);
-  if (!order) co_return problem_response(order.error(), call.asked);
-  kv::Journey journey = journey_of(call);
-  kv::Get get = std::get<kv::Get>(std::move(order->operation));
-  kv::Outcome<kv::Found> found = co_await call.services.coordinator.get(std::move(get), &journey);
-  const bool wants_digest = wants_sha256(order->fields.want_repr_digest);
-  if (wants_digest && found && found->values.size() == 1) co_await add_digest(found->values[0]);
-  std::string accept;
-  if (found && found->values.size() > 1) {
-    accept = joined_field(call.request.head, "Accept");
-    order->fields.accept = accept;
+    return respond_later(get_strong_value(std::move(call)), response);
+  auto read = std::make_unique<ValueRead>(call);
+  if (!read->order) {
+    response = problem_response(read->order.error(), read->asked);
+    return {};
   }
-  HttpResponse response = response_of(std::move(found), order->fields, call.asked);
-  call.unsent.count(response, call.asked);
-  tell_timing(response, journey, call);
-  co_return response;
+  kv::Get& get = std::get<kv::Get>(read->order->operation);
+  kv::EagerReader* const reader = call.services.reader;
+  Continuation rest = reader != nullptr ? reader->start_get(get, read->journey, read->found)
+                                        : get_from_coordinator(*read, std::move(get));
+  if (rest.valid() || !read->order->fields.want_repr_digest.empty())
+    return respond_when_read(std::move(read), std::move(rest), response);
+  respond(*read, response);
+  return {};
 }
 
 Task<HttpResponse> put_value(Call call) {

@@ -17,27 +17,17 @@ namespace {
 /// Values from this size on say that parts of them can be had.
 constexpr std::size_t ranges_from = 64 << 10;
 
-std::string quoted_etag(std::string_view etag) {
-  std::string text;
-  text.reserve(etag.size() + 2);
-  text.append(1, '"').append(etag).append(1, '"');
-  return text;
-}
-
-std::string replicas(unsigned answered, unsigned of) {
-  std::string text = std::to_string(answered);
-  text += '/';
-  text += std::to_string(of);
-  return text;
+void set_etag(HttpResponse& response, std::string_view etag) {
+  response.fields.add("ETag", "\"", etag, "\"");
 }
 
 template <class Answer>
 void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned answered) {
-  auto& fields = response.fields;
-  if (!answer.context.empty()) fields.emplace_back("Ouro-Context", answer.context);
-  fields.emplace_back("Ouro-Replicas", replicas(answered, answer.replicas));
-  fields.emplace_back("Ouro-Primaries", std::to_string(answer.primaries));
-  fields.emplace_back("Ouro-Epoch", std::to_string(answer.epoch));
+  HttpFields& fields = response.fields;
+  if (!answer.context.empty()) fields.add("Ouro-Context", answer.context);
+  fields.add("Ouro-Replicas", Decimal(answered), "/", Decimal(answer.replicas));
+  fields.add("Ouro-Primaries", Decimal(answer.primaries));
+  fields.add("Ouro-Epoch", Decimal(answer.epoch));
 }
 
 Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
@@ -53,7 +43,7 @@ void set_kept_fields(HttpResponse& response, const kv::FoundValue& value, bool i
     if (item.is_users())
       response.set(
           "Ouro-Meta-" + (in_batch ? std::string(item.name) : meta_name_in_header(item.name)),
-          std::string(item.value));
+          item.value);
     else if (item.name == meta_sha256)
       response.set("Repr-Digest", digest_field(item.value));
   }
@@ -98,13 +88,13 @@ HttpResponse precondition_failed(const Asked& asked) {
 }
 
 /// Last-Modified must not be later than Date (RFC 9110, 8.8.2.1).
-std::string last_modified(const kv::FoundValue& value, const kv::Found& found) {
-  return http_date(found.as_of == 0 ? value.modified : std::min(value.modified, found.as_of));
+HttpDate last_modified(const kv::FoundValue& value, const kv::Found& found) {
+  return HttpDate(found.as_of == 0 ? value.modified : std::min(value.modified, found.as_of));
 }
 
 /// Dates the response by the same clock as its values, rather than by the machine's.
 void set_date(HttpResponse& response, const kv::Found& found) {
-  if (found.as_of != 0) response.fields.emplace_back("Date", http_date(found.as_of));
+  if (found.as_of != 0) response.fields.add("Date", HttpDate(found.as_of));
 }
 
 HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {
@@ -116,14 +106,14 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
     return unsatisfiable(value.value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
-  response.fields.emplace_back("ETag", quoted_etag(value.etag));
-  response.fields.emplace_back("Last-Modified", last_modified(value, found));
+  set_etag(response, value.etag);
+  response.fields.add("Last-Modified", last_modified(value, found));
   set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
   if (asked.in_batch && !is_utf8(value.content_type))
     response.set("Ouro-Content-Type-Base64", encode_base64(value.content_type, Base64::standard));
-  response.set("Content-Type", std::move(value.content_type));
+  response.set("Content-Type", value.content_type);
   set_kept_fields(response, value, asked.in_batch);
   serve(response, value, fields, asked);
   return response;
@@ -155,12 +145,12 @@ HttpResponse multipart(const kv::Found& found, const Asked& asked) {
   for (const kv::FoundValue& value : found.values) {
     HttpResponse part;
     part.set("Content-Type", value.content_type);
-    part.set("ETag", quoted_etag(value.etag));
-    part.set("Last-Modified", last_modified(value, found));
+    set_etag(part, value.etag);
+    part.fields.add("Last-Modified", last_modified(value, found));
     set_kept_fields(part, value);
     body.append("--").append(boundary).append("\r\n");
     for (const auto& [name, text] : part.fields)
-      body.append(name).append(": ").append(without_controls(text)).append("\r\n");
+      body.append(name).append(": ").append(without_controls(std::string(text))).append("\r\n");
     body.append("\r\n").append(value.value.view()).append("\r\n");
   }
   body.append("--").append(boundary).append("--\r\n");
@@ -213,7 +203,7 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
                                       asked);
   else
     response = new_response(written.existed ? 204 : 201, asked);
-  if (!written.etag.empty()) response.set("ETag", quoted_etag(written.etag));
+  if (!written.etag.empty()) set_etag(response, written.etag);
   if (written.siblings > 1) response.set("Ouro-Siblings", std::to_string(written.siblings));
   set_answer_fields(response, written, written.acknowledged);
   return response;
@@ -223,7 +213,7 @@ void add_representation(HttpResponse& response, kv::FoundValue value, const kv::
   if (written.siblings > 1) return;
   if (response.status == 204) response.status = 200;
   response.set("Preference-Applied", "return=representation");
-  response.set("Content-Type", std::move(value.content_type));
+  response.set("Content-Type", value.content_type);
   set_kept_fields(response, value);
   response.body = std::move(value.value);
 }

@@ -156,24 +156,13 @@ bool is_text(std::string_view type) {
       [type](std::string_view ending) { return type.ends_with(ending); });
 }
 
-std::string* find_field(HttpResponse& response, std::string_view name) {
-  for (auto& [field, value] : response.fields)
-    if (field == name) return &value;
-  return nullptr;
-}
-
-bool pays(HttpResponse& response) {
-  const std::string* const type = find_field(response, "Content-Type");
-  const bool size_fits = response.body.size() >= packed_min && response.body.size() <= packed_max;
-  return (size_fits || response.stream) && response.status != 206 && type != nullptr &&
-         is_text(*type) && find_field(response, "Content-Encoding") == nullptr;
-}
-
 /// The tag and the digest of the value are not those of its packed form.
 void tell_coding(HttpResponse& response, Coding coding) {
-  response.set("Content-Encoding", coding == Coding::gzip ? "gzip" : "zstd");
-  if (std::string* const etag = find_field(response, "ETag")) etag->insert(0, "W/");
-  std::erase_if(response.fields, [](const auto& field) { return field.first == "Repr-Digest"; });
+  HttpFields fields;
+  for (const auto& [name, value] : response.fields)
+    if (name != "Repr-Digest") fields.add(name, name == "ETag" ? "W/" : "", value);
+  fields.add("Content-Encoding", coding == Coding::gzip ? "gzip" : "zstd");
+  response.fields = std::move(fields);
 }
 
 }  // namespace
@@ -221,13 +210,20 @@ Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t
   co_return SharedBytes(std::move(out));
 }
 
-Task<HttpResponse> packed(Task<HttpResponse> answer, Coding coding, Unsent unsent) {
-  HttpResponse response = co_await std::move(answer);
-  if (!pays(response)) co_return response;
+bool packing_pays(const HttpResponse& response) {
+  const bool size_fits = response.body.size() >= packed_min && response.body.size() <= packed_max;
+  return (size_fits || response.stream) && response.status != 206 &&
+         is_text(response.fields.find("Content-Type")) &&
+         response.fields.find("Content-Encoding").data() == nullptr;
+}
+
+Continuation pack(Continuation rest, HttpResponse& response, Coding coding, Unsent unsent) {
+  if (rest.valid()) co_await std::move(rest);
+  if (!packing_pays(response)) co_return;
   if (response.stream) {
     response.stream = packed_stream(std::move(response.stream), coding, std::move(unsent));
     tell_coding(response, coding);
-    co_return response;
+    co_return;
   }
   std::unique_ptr<Stream> stream;
   if (coding == Coding::gzip)
@@ -237,10 +233,9 @@ Task<HttpResponse> packed(Task<HttpResponse> answer, Coding coding, Unsent unsen
   std::string out;
   const std::size_t size_max = response.body.size() * 7 / 8;  // less is not worth the unpacking
   const Outcome outcome = co_await run_all(std::move(stream), response.body, out, size_max);
-  if (outcome != Outcome::done) co_return response;
+  if (outcome != Outcome::done) co_return;
   response.body = unsent.count(SharedBytes(std::move(out)));
   tell_coding(response, coding);
-  co_return response;
 }
 
 }  // namespace ouro::api

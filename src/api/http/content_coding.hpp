@@ -31,8 +31,10 @@ Coding preferred_coding(std::string_view accept_encoding);
 Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max,
                                   ByteHold* hold = nullptr);
 
-/// Packs the body of what `answer` gives, where that pays: text of some size, or a stream of it.
-/// What comes out counts as unsent.
-Task<HttpResponse> packed(Task<HttpResponse> answer, Coding coding, Unsent unsent);
+/// Whether the body is text of some size, or a stream of it.
+bool packing_pays(const HttpResponse& response);
+/// Packs the body, where that pays, once `rest` has completed the response. What comes out counts
+/// as unsent.
+Continuation pack(Continuation rest, HttpResponse& response, Coding coding, Unsent unsent);
 
 }  // namespace ouro::api

@@ -25,15 +25,20 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
   return admission;
 }
 
-Task<HttpResponse> Guard::answer(HttpRequest& request) {
-  if (!is_for_data(request.head.target)) return unguarded(behind_.answer(request));
-  return door_.open() ? inside(request) : wait_outside(request);
+Task<HttpResponse> Guard::answer(HttpRequest& request) { return answer_by_start(request); }
+
+Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
+  if (is_for_data(request.head.target))
+    return door_.open() ? inside(request, response) : wait_outside(request, response);
+  Continuation rest = behind_.start(request, response);
+  if (rest.valid()) return unguarded(std::move(rest), response);
+  close_if_cut_off(response);
+  return {};
 }
 
-Task<HttpResponse> Guard::unguarded(Task<HttpResponse> answer) {
-  HttpResponse response = co_await std::move(answer);
+Continuation Guard::unguarded(Continuation rest, HttpResponse& response) {
+  co_await std::move(rest);
   close_if_cut_off(response);
-  co_return response;
 }
 
 void Guard::close_if_cut_off(HttpResponse& response) const {
@@ -41,12 +46,15 @@ void Guard::close_if_cut_off(HttpResponse& response) const {
   if (unavailable && cut_off_ && cut_off_()) response.close = true;
 }
 
-Task<HttpResponse> Guard::wait_outside(HttpRequest& request) {
+Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
   co_await sleep_until(clock_, clock_.now() + outside);
-  if (door_.open()) co_return co_await inside(request);
-  HttpResponse refusal = turn_away();
-  refusal.close = false;  // a new connection would only cost more
-  co_return refusal;
+  if (!door_.open()) {
+    response = turn_away();
+    response.close = false;  // a new connection would only cost more
+    co_return;
+  }
+  Continuation rest = inside(request, response);
+  if (rest.valid()) co_await std::move(rest);
 }
 
 HttpResponse Guard::turn_away() {
@@ -56,12 +64,21 @@ HttpResponse Guard::turn_away() {
       "this node is overloaded; nothing was done: retry shortly, or use another node");
 }
 
-Task<HttpResponse> Guard::inside(HttpRequest& request) {
-  const kv::Door::Visit visit(door_);
-  HttpResponse response = co_await behind_.answer(request);
+Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
+  Continuation rest = behind_.start(request, response);
+  if (rest.valid() || lacks_memory(request, response))
+    return stay_inside(std::move(rest), request, response);
+  const kv::Door::Visit counted(door_);
   close_if_cut_off(response);
-  if (!lacks_memory(request, response)) co_return response;
-  co_return co_await repeat_read(request, std::move(response));
+  return {};
+}
+
+Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response) {
+  const kv::Door::Visit visit(door_);
+  if (rest.valid()) co_await std::move(rest);
+  close_if_cut_off(response);
+  if (lacks_memory(request, response))
+    response = co_await repeat_read(request, std::move(response));
 }
 
 bool Guard::lacks_memory(const HttpRequest& request, const HttpResponse& response) const {

@@ -39,14 +39,16 @@ class Guard final : public HttpHandler {
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
+  Continuation start(HttpRequest& request, HttpResponse& response) override;
   HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) override {
     return behind_.refuse(status, code, detail);
   }
 
  private:
-  Task<HttpResponse> inside(HttpRequest& request);
-  Task<HttpResponse> wait_outside(HttpRequest& request);
-  Task<HttpResponse> unguarded(Task<HttpResponse> answer);
+  Continuation inside(HttpRequest& request, HttpResponse& response);
+  Continuation stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response);
+  Continuation wait_outside(HttpRequest& request, HttpResponse& response);
+  Continuation unguarded(Continuation rest, HttpResponse& response);
   void close_if_cut_off(HttpResponse& response) const;
   HttpResponse turn_away();
   bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;

@@ -19,6 +19,13 @@ bool only_asks(const HttpHead& head) {
   return head.method == HttpMethod::post && std::ranges::find(questions, path) != questions.end();
 }
 
+void mark_read_only(HttpResponse& response) { response.set("Ouro-Access", "read"); }
+
+Continuation mark_later(Continuation rest, HttpResponse& response) {
+  co_await std::move(rest);
+  mark_read_only(response);
+}
+
 }  // namespace
 
 HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
@@ -32,14 +39,15 @@ HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
   return admission;
 }
 
-Task<HttpResponse> ReadOnly::answer(HttpRequest& request) {
-  return closed_ ? marked(request) : inner_.answer(request);
-}
+Task<HttpResponse> ReadOnly::answer(HttpRequest& request) { return answer_by_start(request); }
 
-Task<HttpResponse> ReadOnly::marked(HttpRequest& request) {
-  HttpResponse response = co_await inner_.answer(request);
-  response.set("Ouro-Access", "read");
-  co_return response;
+Continuation ReadOnly::start(HttpRequest& request, HttpResponse& response) {
+  const bool closed = closed_;
+  Continuation rest = inner_.start(request, response);
+  if (!closed) return rest;
+  if (rest.valid()) return mark_later(std::move(rest), response);
+  mark_read_only(response);
+  return {};
 }
 
 }  // namespace ouro::api

@@ -17,13 +17,12 @@ class ReadOnly final : public HttpHandler {
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
+  Continuation start(HttpRequest& request, HttpResponse& response) override;
   HttpResponse refuse(unsigned status, std::string_view code, std::string_view detail) override {
     return inner_.refuse(status, code, detail);
   }
 
  private:
-  Task<HttpResponse> marked(HttpRequest& request);
-
   HttpHandler& inner_;
   const std::atomic<bool>& closed_;
 };

@@ -81,8 +81,7 @@ Task<HttpResponse> decode_and_run(const Route& route, Call call) {
   std::optional<Problem> problem = co_await verify_body(call);
   if (!problem) problem = co_await decompress_body(route, call, hold);
   if (problem) co_return problem_response(*problem, call.asked);
-  if (route.action.at_once != nullptr) co_return route.action.at_once(call);
-  co_return co_await route.action.waiting(std::move(call));
+  co_return co_await route.action.run(std::move(call));
 }
 
 }  // namespace ouro::api

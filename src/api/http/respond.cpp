@@ -26,8 +26,6 @@ constexpr std::string_view negotiated_fields =
     "Content-Security-Policy: default-src 'none'; sandbox\r\n";
 static_assert(negotiated_fields.ends_with(fixed_fields.substr(fixed_fields.find('\n'))));
 
-constexpr std::size_t fields_of_value = 10;  // as many as the answer to a GET mostly has
-
 /// Writes "replica;dur=12.045, " in milliseconds, and returns its end.
 char* put_time(char* at, std::string_view name, std::uint64_t microseconds) {
   constexpr std::size_t digits_max = 20;
@@ -49,8 +47,7 @@ HttpResponse new_response(unsigned status, const Asked& asked) {
   HttpResponse response;
   response.status = status;
   response.fixed_fields = fixed_fields;
-  response.fields.reserve(fields_of_value);
-  response.fields.emplace_back("X-Request-Id", asked.request_id);
+  response.fields.add("X-Request-Id", asked.request_id);
   if (asked.trace.known()) response.set("traceresponse", traceparent(asked.trace));
   return response;
 }
@@ -94,7 +91,7 @@ void set_timing(HttpResponse& response, const kv::Journey& journey, Duration tot
   for (const auto& [name, time] : stages)
     if (const std::uint64_t taken = whole_microseconds(time)) end = put_time(end, name, taken);
   end = put_time(end, "total;dur=", whole_microseconds(total)) - 2;
-  response.fields.emplace_back("Server-Timing", std::string_view(text.data(), end));
+  response.fields.add("Server-Timing", std::string_view(text.data(), end));
 }
 
 }  // namespace ouro::api

@@ -39,16 +39,25 @@ struct Call {
   std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };
 
-/// What a route does: with waiting, or at once.
+/// What a route does: with waiting, at once, or at once if it can.
 struct Action {
   using Waiting = Task<HttpResponse> (*)(Call);
   using AtOnce = HttpResponse (*)(const Call&);
+  /// The continuation takes along what it needs of the call.
+  using Eager = Continuation (*)(Call&, HttpResponse&);
 
   constexpr Action(Waiting function) : waiting(function) {}
   constexpr Action(AtOnce function) : at_once(function) {}
+  constexpr Action(Eager function) : eager(function) {}
+
+  /// May move from `call`.
+  Continuation start(Call& call, HttpResponse& response) const;
+  /// start(), and waits for it.
+  Task<HttpResponse> run(Call call) const;
 
   Waiting waiting = nullptr;
   AtOnce at_once = nullptr;
+  Eager eager = nullptr;
 };
 
 struct Route {

@@ -66,6 +66,7 @@ bool answers(const Route& route, HttpMethod method) {
 
 /// The target in origin form; clients may also send the absolute form that they use with proxies.
 std::string_view origin_form(std::string_view target) {
+  if (target.starts_with('/')) return target;
   for (const std::string_view scheme : {"http://", "https://"}) {
     if (!target.starts_with(scheme)) continue;
     const std::size_t slash = target.find('/', scheme.size());
@@ -222,6 +223,13 @@ const Route* route_of(HttpMethod method, std::string_view target) {
 }
 
 Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
+  const bool bare =
+      target.starts_with('/') && target.find('?') == target.npos && target.find('#') == target.npos;
+  if (bare && match.route->path.ends_with("{key}")) {
+    Checked<kv::KeyName> name = decode_name(match, std::nullopt);
+    if (!name) return name.error();
+    return Named{*std::move(name), {}};
+  }
   Result<Target> parsed = parse_target(origin_form(target), plus);
   if (!parsed) return bad_target(parsed.error().message);
   Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);

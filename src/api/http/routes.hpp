@@ -6,7 +6,7 @@
 namespace ouro::api {
 
 // kv_routes.cpp
-Task<HttpResponse> get_value(Call call);
+Continuation get_value(Call& call, HttpResponse& response);
 Task<HttpResponse> put_value(Call call);
 Task<HttpResponse> delete_value(Call call);
 

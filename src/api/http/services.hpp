@@ -7,6 +7,7 @@
 #include "cluster/state/view.hpp"
 #include "kv/backup/backup_source.hpp"
 #include "kv/coordinator.hpp"
+#include "kv/coordinator/eager_reader.hpp"
 #include "kv/coordinator/together.hpp"
 #include "kv/feed/watcher.hpp"
 #include "kv/hints/hints.hpp"
@@ -75,6 +76,7 @@ struct Services {
   strong::Service* strong = nullptr;
   strong::Admin* strong_admin = nullptr;
   std::function<TimeState()> time_state = [] { return TimeState::steady; };  ///< Of `clock`.
+  kv::EagerReader* reader = nullptr;  ///< Null: reads go through `coordinator`.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

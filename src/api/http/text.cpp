@@ -93,9 +93,4 @@ std::string_view next_item(std::string_view& list, char separator) {
   return trimmed(item);
 }
 
-bool same_ignoring_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
 }  // namespace ouro::api

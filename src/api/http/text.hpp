@@ -4,6 +4,8 @@
 
 #include "runtime/time_text.hpp"
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +32,26 @@ std::string_view trimmed(std::string_view text);
 std::string_view next_item(std::string_view& list, char separator = ',');
 
 /// Compares field names and the like: ASCII letters in any case.
-bool same_ignoring_case(std::string_view a, std::string_view b);
+inline bool same_ignoring_case(std::string_view a, std::string_view b) {
+  if (a.size() != b.size()) return false;
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
+  for (std::size_t i = 0; i < a.size(); ++i)
+    if (a[i] != b[i] && lower(a[i]) != lower(b[i])) return false;
+  return true;
+}
+
+/// The digits of a number, without an allocation.
+class Decimal {
+ public:
+  explicit Decimal(std::uint64_t number) {
+    do digits_[--begin_] = static_cast<char>('0' + number % 10);
+    while ((number /= 10) != 0);
+  }
+  explicit operator std::string_view() const { return {&digits_[begin_], digits_.size() - begin_}; }
+
+ private:
+  std::array<char, 20> digits_{};
+  std::size_t begin_ = digits_.size();
+};
 
 }  // namespace ouro::api

@@ -83,22 +83,30 @@ bool RelayPeers::reachable(NodeId peer) const {
   return direct_.reachable(peer) || relay_for(peer).has_value();
 }
 
-// Not a coroutine, like answer(): a direct call must not pay for another frame.
-Task<Result<Message>> RelayPeers::call(NodeId peer, PeerLane lane, Message request,
-                                       Instant deadline) {
+void RelayPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) {
   if (const std::optional<NodeId> via = relay_for(peer); via && !direct_.reachable(peer))
-    return call_through({peer, *via}, lane, std::move(request), deadline);
-  return direct_.call(peer, lane, std::move(request), deadline);
+    return send_through({peer, *via}, lane, std::move(request), deadline, std::move(done));
+  direct_.send(peer, lane, std::move(request), deadline, std::move(done));
 }
 
 // An error of either hop means the same for the whole call: if a hop certainly did not deliver, the
 // target did not get the request, and if its outcome is unknown, so is the call's.
-Task<Result<Message>> RelayPeers::call_through(Route route, PeerLane lane, Message request,
-                                               Instant deadline) {
+void RelayPeers::send_through(Route route, PeerLane lane, Message request, Instant deadline,
+                              Done done) {
   Message wrapped = wrap(std::move(request), RelayKind::forward, route.target, lane);
-  Result<Message> reply = co_await direct_.call(route.via, lane, std::move(wrapped), deadline);
-  if (reply && reply->kind == kind_of(RelayKind::failed)) co_return decode_error(reply->meta);
-  co_return reply;
+  direct_.send(route.via, lane, std::move(wrapped), deadline,
+               [done = std::move(done)](Result<Message> reply) mutable {
+                 if (reply && reply->kind == kind_of(RelayKind::failed))
+                   reply = decode_error(reply->meta);
+                 done(std::move(reply));
+               });
+}
+
+bool RelayPeers::try_start(NodeId from, Message& request, Instant deadline, Respond& respond) {
+  if (is_wrapped(request.kind) || !handler_->try_start(from, request, deadline, respond))
+    return false;
+  ++requests_received_;
+  return true;
 }
 
 Task<Message> RelayPeers::answer(NodeId from, Message request, Instant deadline) {

@@ -49,8 +49,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   /// From members, directly or relayed.
   std::uint64_t requests_received() const { return requests_received_; }
 
-  Task<Result<Message>> call(NodeId peer, PeerLane lane, Message request,
-                             Instant deadline) override;
+  void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) override;
   Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
                                   Instant deadline) override;
   /// Directly or through a relay.
@@ -58,6 +57,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   bool was_lost(NodeId peer) const override { return direct_.was_lost(peer); }
   void serve(PeerHandler& handler) override;
   void set_addresses(std::vector<PeerAddress> peers) override;
+  void set_loop_position(std::uint8_t position) override { direct_.set_loop_position(position); }
   std::string own_key() const override { return direct_.own_key(); }
   void set_keys(const PeerKeys& keys) override { direct_.set_keys(keys); }
 
@@ -68,12 +68,13 @@ class RelayPeers final : public Peers, private PeerHandler {
   };
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  bool try_start(NodeId from, Message& request, Instant deadline, Respond& respond) override;
   bool parks(const Message& request) const override;
   Task<Message> answer_stranger(const std::string& key, Message request, Instant deadline) override;
   void turned_away(const PeerIdentity& caller) override { handler_->turned_away(caller); }
 
   std::optional<NodeId> relay_for(NodeId peer) const;
-  Task<Result<Message>> call_through(Route route, PeerLane lane, Message request, Instant deadline);
+  void send_through(Route route, PeerLane lane, Message request, Instant deadline, Done done);
   Task<Message> answer_wrapped(NodeId from, Message message, Instant deadline);
   Task<Message> forward(NodeId origin, RelayTrailer trailer, Message request, Instant deadline);
   Task<Message> forward_within_budget(NodeId origin, RelayTrailer trailer, Message request,

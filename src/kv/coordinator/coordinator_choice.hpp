@@ -2,12 +2,12 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "kv/model/node_list.hpp"
 #include "kv/request.hpp"
 
 #include <cstddef>
 #include <optional>
 #include <utility>
-#include <vector>
 
 namespace ouro::kv::writing {
 
@@ -25,7 +25,7 @@ class CoordinatorChoice {
  public:
   CoordinatorChoice() = default;
   /// `candidates`: best first.
-  explicit CoordinatorChoice(std::vector<NodeId> candidates)
+  explicit CoordinatorChoice(NodeList candidates)
       : order_(std::move(candidates)), candidates_(order_.size()) {}
 
   /// Nothing once all have refused.
@@ -37,7 +37,7 @@ class CoordinatorChoice {
   bool advance(const Failure& failure, bool delivered);
 
  private:
-  std::vector<NodeId> order_;
+  NodeList order_;
   std::size_t candidates_ = 0;
   std::size_t next_ = 0;
   bool met_busy_ = false;

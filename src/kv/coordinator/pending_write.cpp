@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/flow/value_throttle.hpp"
+#include "kv/hints/stand_ins.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 
@@ -30,7 +31,8 @@ bool has_room(const Group& group, const PendingWrite& write, std::size_t bytes) 
     return other->placed.key_hash == write.placed.key_hash;
   };
   return group.writes.size() < Grouper::writes_max && group.bytes + bytes <= Grouper::bytes_max &&
-         std::ranges::none_of(group.writes, same_key);
+         (!group.keys[write.placed.key_hash % group.keys.size()] ||
+          std::ranges::none_of(group.writes, same_key));
 }
 
 /// A write gets at most one dot: once its votes are counted, it is neither routed nor committed
@@ -80,7 +82,7 @@ Waiter::~Waiter() {
   for (const WritePtr& write : writes) write->waiter = nullptr;
 }
 
-PendingWrite::PendingWrite(WriteOrder asked, Instant until, bool forwarded)
+PendingWrite::PendingWrite(WriteOrder&& asked, Instant until, bool forwarded)
     : order(std::move(asked)), deadline(until), from_peer(forwarded) {
   await_step();
 }
@@ -114,7 +116,7 @@ void PendingWrite::finish(Outcome<Written> result) {
 
 WritePtr PendingWrite::successor() {
   check(phase != Phase::done && tally.has_value());
-  WritePtr next = std::make_shared<PendingWrite>(order, deadline, from_peer);
+  WritePtr next = std::make_shared<PendingWrite>(WriteOrder(order), deadline, from_peer);
   next->slack = slack;
   next->lookup = lookup;
   next->repeats = repeats;
@@ -138,13 +140,31 @@ Outcome<Written> PendingWrite::tally_outcome() const {
   written.existed = local.existed;
   written.siblings = static_cast<unsigned>(local.siblings);
   written.context =
-      encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
+      fits_token(local.context)
+          ? encode_context(placed.key_hash, local.context)
+          : encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
   if (!order.removes) written.etag = to_string(local.dot);
   written.acknowledged = static_cast<unsigned>(quorum.acknowledged());
   written.primaries = static_cast<unsigned>(quorum.primaries_acknowledged());
   written.replicas = static_cast<unsigned>(placed.replicas.writes.size());
   written.epoch = placed.view->epoch();
   return written;
+}
+
+std::optional<Failure> unreachable_quorum(const PendingWrite& write, NodeId self,
+                                          const Reachable& reachable) {
+  const std::span<const NodeId> replicas = write.placed.replicas.writes;
+  const auto primaries = static_cast<std::size_t>(std::ranges::count_if(
+      replicas, [&](NodeId node) { return node == self || reachable(node); }));
+  if (primaries == replicas.size()) return std::nullopt;
+  const WriteDemands& demands = write.demands;
+  const std::size_t votes = votes_possible(write.placed, self, demands.sloppy, reachable);
+  if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
+  if (primaries < demands.pw) return quorum_not_met(primaries, demands.pw, false);
+  const std::size_t majority = quorum_size(0, replicas.size());
+  if (needs_majority(write.lookup) && primaries < majority)
+    return quorum_not_met(primaries, majority, false);
+  return std::nullopt;
 }
 
 NodeId node_of(const Group& group) { return static_cast<NodeId>(group.destination); }
@@ -167,6 +187,7 @@ void Grouper::add(WritePtr write, std::uint64_t destination, std::size_t bytes) 
   Group& group = joins ? *found : groups_.emplace_back(Group{destination, write->deadline, 0, {}});
   group.deadline = std::min(group.deadline, write->deadline);
   group.bytes += bytes;
+  group.keys[write->placed.key_hash % group.keys.size()] = true;
   group.writes.push_back(std::move(write));
 }
 

@@ -3,7 +3,9 @@
 
 #include "kv/coordinator/coordinator_choice.hpp"
 #include "kv/coordinator/write_parts.hpp"
+#include "kv/model/targets.hpp"
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,7 +23,7 @@ namespace writing {
 struct PendingWrite;
 using WritePtr = std::shared_ptr<PendingWrite>;
 
-/// A request that waits for its writes, in the frame of its coroutine.
+/// Waits for the writes of one request that have one home loop.
 struct Waiter {
   Waiter(std::span<WritePtr> all, Timer& to_wake, Instant first_alarm);
   ~Waiter();
@@ -42,9 +44,9 @@ enum class Phase : std::uint8_t {
 };
 
 /// Shared by the request that waits for it and by all work on it, which may outlast the response.
-/// For use on one loop.
+/// For use on one loop at a time: once it is planned, on its home loop only.
 struct PendingWrite {
-  PendingWrite(WriteOrder asked, Instant until, bool forwarded);
+  PendingWrite(WriteOrder&& asked, Instant until, bool forwarded);
 
   // Transitions. They do nothing once the write is done; illegal ones fail a check().
   void enter(Phase next, Instant next_alarm);
@@ -89,12 +91,17 @@ struct PendingWrite {
   std::optional<Outcome<Written>> outcome;
 };
 
+/// Why the write cannot succeed with the nodes that `self` reaches; nothing if it can.
+std::optional<Failure> unreachable_quorum(const PendingWrite& write, NodeId self,
+                                          const Reachable& reachable);
+
 /// Writes that share one message or one hop to a home loop.
 struct Group {
   std::uint64_t destination = 0;  ///< A node's id or a loop's index.
   Instant deadline;               ///< The earliest.
   std::size_t bytes = 0;
   std::vector<WritePtr> writes;
+  std::bitset<512> keys{};  ///< A filter over the key hashes of the writes.
 };
 NodeId node_of(const Group& group);
 Group group_of_one(const WritePtr& write, NodeId destination);
@@ -112,6 +119,7 @@ class Grouper {
   static constexpr std::size_t bytes_max = std::size_t{512} << 10;
 
   void add(WritePtr write, std::uint64_t destination, std::size_t bytes);
+  bool empty() const { return groups_.empty(); }
   std::vector<Group> take() { return std::exchange(groups_, {}); }
 
  private:

@@ -1,113 +1,18 @@
 #include "kv/coordinator/read_path.hpp"
 
-#include "base/check.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
-#include "kv/hints/hint_desk.hpp"
-#include "kv/hints/stand_ins.hpp"
-#include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/model/placed.hpp"
-#include "kv/model/read_quorum.hpp"
-#include "kv/model/shown.hpp"
-#include "kv/model/targets.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/bundle.hpp"
-#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
-#include <set>
 #include <utility>
-#include <variant>
-#include <vector>
 
 namespace ouro::kv {
 namespace {
-
-using namespace std::chrono_literals;
-
-// A replica that has not answered for so long is not waited for alone, if others are quicker.
-constexpr Duration patience_with_slow = 200ms;
-// How long a read waits for further primaries because one that answered has not caught up yet.
-constexpr Duration witness_patience = 1s;
-// Repairs are worth as much as a write and have nobody waiting for them.
-constexpr Duration repair_time = 5s;
-
-// This node's own copy, from its disk.
-Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrder order,
-                                     Instant deadline, OpenSpan span) {
-  const Instant began = with.loop.clock().now();
-  PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
-  const bool unconfirmed = with.homes.unconfirmed(arc);
-  Result<LocalObject> local =
-      co_await read_replica(with, arc, std::move(order.data_key), order.as_of, deadline);
-  span.end();
-  if (!local) co_return local.error();
-  call.answered();
-  with.statistics.latency[Operation::get][Stage::storage].record(with.loop.clock().now() - began);
-  FetchAnswer answer;
-  answer.context = filled_context(local->object, local->seen);
-  answer.object = std::move(local->object);
-  answer.unconfirmed = unconfirmed;
-  co_return answer;
-}
-
-// What this node, which is no replica, keeps for those that are.
-Task<Result<FetchAnswer>> fetch_kept(HintCollaborators with, ArcId arc, FetchOrder order,
-                                     Instant deadline) {
-  Result<KeptObject> kept =
-      co_await kept_for_replicas(with, arc, std::move(order.data_key), deadline);
-  if (!kept) co_return kept.error();
-  FetchAnswer answer;
-  answer.context = std::move(kept->context);
-  answer.object = std::move(kept->object);
-  co_return answer;
-}
-
-Task<void> ask(const Clock& clock, FetchResult answer, Task<Result<FetchAnswer>> fetching,
-               std::shared_ptr<ReadInbox> answers) {
-  const Instant began = clock.now();
-  Result<FetchAnswer> fetched = co_await std::move(fetching);
-  answer.fetched = std::move(fetched);
-  answer.time = clock.now() - began;
-  answers->send(std::move(answer));
-}
-
-// Sends what the read found to a replica that holds less or other. What does not get through is
-// found again by the next reader, or by comparing clocks.
-Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder order,
-                  std::shared_ptr<ReadInbox> answers) {
-  RepairResult repaired{node, {}};
-  if (node == with.self) {
-    AddressedFrame told{arc, std::move(order.data_key), std::move(order.frame), order.epoch};
-    repaired.status = co_await with.homes.apply(std::move(told));
-  } else {
-    const Instant deadline = with.loop.clock().now() + repair_time;
-    Message message = encode(order);
-    const auto reply =
-        co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
-    repaired.status = reply ? decode_apply_reply(*reply) : Status(reply.error());
-  }
-  answers->send(std::move(repaired));
-}
-
-/// What a client is told of `object`, for which replicas vouch with `context`.
-Found found_of(const Placed& placed, const Object& object, const DotSet& context, WallTime as_of) {
-  Found found;
-  for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
-    found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
-                            date_of(*sibling), sibling->expires, sibling->meta});
-  found.context = encode_context(placed.key_hash, client_context(context, live_dots(object)));
-  found.replicas = static_cast<unsigned>(placed.replicas.reads.size());
-  found.epoch = placed.view->epoch();
-  found.as_of = as_of;
-  return found;
-}
 
 /// The size of the local copy if it is large enough to be throttled, else 0.
 std::size_t throttled_size(const std::optional<LocalObject>& here) {
@@ -117,378 +22,94 @@ std::size_t throttled_size(const std::optional<LocalObject>& here) {
   return bytes > ValueThrottle::small_value ? bytes : 0;
 }
 
-/// What a read wants, and what this node's memory has of it.
-struct Question {
-  Placed placed;
-  ReadDemands demands;
-  Instant deadline;
-  WallTime as_of = 0;  // when it is decided what has expired
-  std::optional<LocalObject> at_hand;
-};
-
-/// One read under way.
-class Reading {
- public:
-  /// `journey` is good until run() has ended.
-  Reading(HintCollaborators with, Tracer& tracer, ReplicaFetcher& fetcher, Question question,
-          Journey& journey)
-      : with_(with),
-        question_(std::move(question)),
-        order_(whom_to_ask(with, question_)),
-        quorum_(order_, question_.demands.r, question_.demands.pr, holders(question_)),
-        tracer_(tracer),
-        fetcher_(fetcher),
-        journey_(journey),
-        answers_(std::make_shared<ReadInbox>(with.loop.clock())) {}
-
-  /// Did a replica refuse because of the epoch?
-  bool stale() const { return stale_; }
-
-  Task<Outcome<Found>> run() {
-    const Clock& clock = with_.loop.clock();
-    with_.hedges.read();
-    // The first is asked for the object, the rest of R for digests.
-    while (next_ < question_.demands.r) ask_next(next_ > 0);
-    const Instant began = clock.now();
-    Instant late = began + patience_;
-    Instant too_long = began + patience_with_slow;
-    witnesses_until_ = began + std::min(witness_patience, (question_.deadline - began) / 2);
-    ReadState state = look();
-    while (state != ReadState::done && state != ReadState::lost) {
-      if (state == ReadState::need_data) ask_for_objects();
-      if (state == ReadState::need_repair) repair_others();
-      auto heard = co_await answers_->next(std::min(give_up_at(), late));
-      if (heard) std::visit([this](auto& what) { take(std::move(what)); }, *heard);
-      state = look();
-      const Instant now = clock.now();
-      // What comes last may be a word that somebody else has waited too long.
-      if (now >= question_.deadline && state != ReadState::done) co_return unmet(too_late);
-      const bool more = next_ < order_.size();
-      const bool stuck = state == ReadState::waiting && outstanding_ == 0;
-      const bool late_now = !heard && now >= late;
-      const bool patient = now < too_long;
-      // Repairs are writes, which take longer than any read.
-      const bool costly = patient && state == ReadState::need_repair;
-      // Where the whole cluster is slow more questions would make it slower.
-      const bool free = more && !patient && much_quicker_next(now - began);
-      const bool hedge = more && late_now && !costly && (free || with_.hedges.take());
-      if (hedge) with_.statistics.hedges.add();
-      // Where digests differ, or nobody has sent an object yet, only objects help.
-      const bool digest = quorum_.answered() > 0 && state != ReadState::need_data;
-      if (more && (stuck || hedge)) ask_next(digest);
-      if (late_now && !patient) too_long = now + patience_with_slow;
-      if (late_now) late = hedge ? now + patience_ : std::max(too_long, now + patience_);
-    }
-    if (state == ReadState::lost) co_return unmet(quorum_not_met);
-    repair_others();
-    co_return found();
-  }
-
- private:
-  // Who asks for most of the primaries wants no later answer of this kind to be older: so many must
-  // have this one first.
-  static std::size_t holders(const Question& question) {
-    const std::size_t pr = question.demands.pr;
-    return 2 * pr > question.placed.replicas.reads.size() ? pr : 0;
-  }
-
-  // Primaries, and who may have stood in for those that are away: before these, which are asked
-  // all the same if nobody else can answer.
-  static std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with,
-                                              const Question& question) {
-    const Placed& placed = question.placed;
-    const auto reachable = [&with](NodeId node) { return with.loop.peers().reachable(node); };
-    const auto expected = [&](NodeId node) {
-      if (node != with.self) return with.watch.expected(node);
-      return question.at_hand ? Duration() : with.watch.expected(PeerWatch::own_disk);
-    };
-    const auto behind = [&with](NodeId node) { return with.hints.reader().keeps_for(node); };
-    std::vector<ReadReplica> order;
-    for (const NodeId node :
-         order_for_read(placed.replicas.reads, with.self, reachable, expected, behind))
-      order.push_back({node, true, node == with.self});
-    const auto away = std::ranges::find_if(order, [&](const ReadReplica& replica) {
-      return !replica.local && !reachable(replica.node);
-    });
-    if (away == order.end() || !placed.bucket->sloppy) return order;
-    std::vector<ReadReplica> fallbacks;
-    for (const NodeId node : fallbacks_of(*placed.view, placed.arc))
-      if (node == with.self || reachable(node))
-        fallbacks.push_back({node, false, node == with.self});
-    order.insert(away, fallbacks.begin(), fallbacks.end());
-    return order;
-  }
-
-  // A replica that has just started counts once the primaries that can be reached have answered.
-  ReadState look() {
-    const std::vector<NodeId> witnesses = quorum_.witnesses();
-    const auto gone = [this](NodeId node) {
-      return node != with_.self &&
-             (!with_.loop.peers().reachable(node) || with_.watch.silent(node));
-    };
-    if (!witnesses.empty() &&
-        (with_.loop.clock().now() >= witnesses_until_ || std::ranges::all_of(witnesses, gone)))
-      quorum_.skip_witnesses();
-    return quorum_.state();
-  }
-
-  Instant give_up_at() const {
-    return quorum_.witnesses().empty() ? question_.deadline : witnesses_until_;
-  }
-
-  bool much_quicker_next(Duration than) const {
-    const ReadReplica& next = order_[next_];
-    return with_.watch.much_quicker(next.local ? PeerWatch::own_disk : next.node, than);
-  }
-
-  // All that a replica must have heard of: what else changed since is no reason to wait for it.
-  Epoch arc_epoch() const { return question_.placed.view->changed_at(question_.placed.arc.arc); }
-
-  void ask_next(bool digest_only) {
-    check(next_ < order_.size());
-    const ReadReplica replica = order_[next_++];
-    if (!replica.primary || !replica.local || !question_.at_hand) {
-      request(replica, digest_only && !replica.local);
-      return;
-    }
-    LocalObject& here = *question_.at_hand;
-    const DotSet context = filled_context(here.object, here.seen);
-    if (with_.homes.unconfirmed(question_.placed.arc)) quorum_.mark_unconfirmed(replica.node);
-    quorum_.add_data(replica.node, std::move(here.object), context);
-  }
-
-  void request(const ReadReplica& replica, bool digest_only) {
-    if (!digest_only) asked_in_full_.insert(replica.node);
-    ++outstanding_;
-    const Placed& placed = question_.placed;
-    const Instant deadline = question_.deadline;
-    FetchOrder order{arc_epoch(), placed.data_key,  placed.arc.n,
-                     digest_only, !replica.primary, question_.as_of};
-    const NodeId watched = replica.local ? PeerWatch::own_disk : replica.node;
-    patience_ = std::max(patience_, with_.watch.patience(watched));
-    if (!replica.local) {
-      fetcher_.start(replica.node, {std::move(order), deadline, answers_},
-                     tracer_.begin(journey_.trace, "replica", SpanKind::client));
-      return;
-    }
-    Task<Result<FetchAnswer>> fetching =
-        replica.primary ? fetch_here(with_, placed.arc, std::move(order), deadline,
-                                     tracer_.begin(journey_.trace, "storage"))
-                        : fetch_kept(with_, placed.arc, std::move(order), deadline);
-    with_.nursery.spawn(
-        ask(with_.loop.clock(), {replica.node, digest_only}, std::move(fetching), answers_));
-  }
-
-  void ask_for_objects() {
-    if (!mismatched_) with_.statistics.digest_mismatches.add();
-    mismatched_ = true;
-    for (const NodeId node : quorum_.needed()) {
-      if (asked_in_full_.contains(node)) continue;
-      request(*std::ranges::find(order_, node, &ReadReplica::node), false);
-    }
-  }
-
-  void take(FetchResult answer) {
-    check(outstanding_ > 0);
-    --outstanding_;
-    (answer.node == with_.self ? journey_.storage : journey_.replica) = answer.time;
-    if (answer.fetched && answer.fetched->unconfirmed) quorum_.mark_unconfirmed(answer.node);
-    if (!answer.fetched) {
-      stale_ = stale_ || answer.fetched.error().code == ErrorCode::stale_epoch;
-      if (answer.fetched.error().code == ErrorCode::corruption)
-        corruption_ = answer.fetched.error().message;
-      quorum_.add_failure(answer.node);
-    } else if (answer.digest_only) {
-      quorum_.add_digest(answer.node, answer.fetched->digest, answer.fetched->context);
-    } else {
-      quorum_.add_data(answer.node, std::move(*answer.fetched->object), answer.fetched->context);
-    }
-  }
-
-  void take(RepairResult repaired) {
-    check(outstanding_ > 0);
-    --outstanding_;
-    stale_ = stale_ || (!repaired.status && repaired.status.error().code == ErrorCode::stale_epoch);
-    quorum_.end_repair(repaired.node, repaired.status.has_value());
-  }
-
-  ApplyOrder apply_order(Frame frame) const {
-    ApplyOrder order;
-    order.epoch = arc_epoch();
-    order.data_key = question_.placed.data_key;
-    order.n = question_.placed.arc.n;
-    order.frame = std::move(frame);
-    return order;
-  }
-
-  void repair_others() {
-    for (auto& [node, frame] : quorum_.repairs()) {
-      quorum_.begin_repair(node);
-      ++outstanding_;
-      with_.statistics.read_repairs[RepairReason::read].add();
-      with_.nursery.spawn(
-          repair(with_, node, question_.placed.arc, apply_order(std::move(frame)), answers_));
-    }
-  }
-
-  // `why`: too_late or quorum_not_met.
-  Failure unmet(Failure (*why)(std::size_t, std::size_t, bool)) const {
-    const auto [r, pr] = question_.demands;
-    if (quorum_.answered() < r) {
-      Failure too_few = why(quorum_.answered(), r, false);
-      if (!corruption_.empty())
-        too_few.detail =
-            "quorum not met: " + std::to_string(quorum_.answered()) + " of " + std::to_string(r) +
-            " required replicas responded, and a replica's copy is corrupt (see `ouro doctor`): " +
-            corruption_;
-      return too_few;
-    }
-    const std::size_t primaries = quorum_.primaries_answered();
-    const bool few = primaries < pr;
-    Failure failure = why(few ? primaries : quorum_.holders(), pr, false);
-    failure.detail =
-        (few ? "too few primaries: " : "read repair of stale replicas failed: ") + failure.detail;
-    return failure;
-  }
-
-  Found found() const {
-    check(quorum_.answered() >= question_.demands.r &&
-          quorum_.primaries_answered() >= question_.demands.pr);
-    Found found = found_of(question_.placed, quorum_.answer(), quorum_.context(), question_.as_of);
-    found.answered = static_cast<unsigned>(quorum_.answered());
-    found.primaries = static_cast<unsigned>(quorum_.primaries_answered());
-    with_.statistics.siblings_per_read.record(quorum_.answer().live.size());
-    return found;
-  }
-
-  HintCollaborators with_;
-  Question question_;
-  std::vector<ReadReplica> order_;
-  ReadQuorum quorum_;
-  Tracer& tracer_;
-  ReplicaFetcher& fetcher_;
-  Journey& journey_;
-  std::shared_ptr<ReadInbox> answers_;
-  std::set<NodeId> asked_in_full_;
-  std::size_t next_ = 0;         // in order_: who is asked next
-  std::size_t outstanding_ = 0;  // requests and repairs without an answer yet
-  Duration patience_{};          // until the next is asked too
-  Instant witnesses_until_{};
-  bool stale_ = false;
-  std::string corruption_;  // as the last replica with a corrupt copy reported it
-  bool mismatched_ = false;
-};
-
 }  // namespace
 
-ReadPath::ReadPath(HintCollaborators with, Tracer& tracer)
-    : with_(with), tracer_(tracer), fetcher_(std::make_unique<ReplicaFetcher>(with)) {}
+struct ReadPath::Read {
+  const Get& request;
+  Journey& journey;
+  Outcome<Found>& outcome;
+  ReadQuestion question;  ///< Of the latest attempt.
+};
+
+ReadPath::ReadPath(HintCollaborators with, Tracer& tracer, ArcLoad& load)
+    : with_(with), tracer_(tracer), load_(load), fetcher_(std::make_unique<ReplicaFetcher>(with)) {}
 
 ReadPath::~ReadPath() = default;
 
-std::optional<Message> ReadPath::answer_from_memory(const Message& request, ArcLoad& load) const {
-  const bool single = request.kind == static_cast<std::uint16_t>(MessageKind::fetch);
-  if (!single && request.kind != static_cast<std::uint16_t>(BundleKind::fetches))
-    return std::nullopt;
-  const Instant began = with_.loop.clock().now();
-  std::optional<Message> reply =
-      single ? cached_reply(request, load) : cached_replies(request, load);
-  if (reply) with_.governor.served(Served::part_of_read, with_.loop.clock().now() - began);
-  return reply;
-}
-
-// Errors and traced fetches are left to the path that may wait.
-std::optional<Message> ReadPath::cached_reply(const Message& fetch, ArcLoad& load) const {
-  const Result<FetchOrder> order = decode_fetch(fetch);
-  if (!order || order->kept || order->trace.sampled) return std::nullopt;
-  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
-  if (order->epoch > view->epoch()) return std::nullopt;
-  const Result<ArcId> arc =
-      arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
-  if (!arc) return std::nullopt;
-  FetchAnswer answer;
-  answer.unconfirmed = with_.homes.unconfirmed(*arc);
-  std::optional<LocalObject> local = replica_at_hand(with_, *arc, order->data_key, order->as_of);
-  if (!local) return std::nullopt;
-  load.read(*arc);
-  answer.digest = digest(local->object);
-  answer.context = filled_context(local->object, local->seen);
-  if (!order->digest_only) answer.object = std::move(local->object);
-  return encode_fetch_reply(std::move(answer), view->epoch());
-}
-
-Message ReadPath::cached_replies(const Message& fetches, ArcLoad& load) const {
-  const Result<std::vector<Message>> parts = unbundle(BundleKind::fetches, fetches);
-  if (!parts) return refusal();
-  std::vector<Message> replies;
-  replies.reserve(parts->size());
-  std::size_t bytes = 0;
-  for (const Message& part : *parts) {
-    std::optional<Message> reply;
-    if (bytes <= ReplicaFetcher::bundle_bytes_max) reply = cached_reply(part, load);
-    if (reply) bytes += reply->meta.size() + reply->attachment_size();
-    const bool fits = reply && bytes <= ReplicaFetcher::bundle_bytes_max;
-    replies.push_back(fits ? *std::move(reply) : left_out());
+Continuation ReadPath::start(const Get& request, const ClusterClock::Reading& time,
+                             Journey& journey, Outcome<Found>& outcome) {
+  std::optional<Failure> wrong = check_name(request.name);
+  if (!wrong && time.span.at >= request.deadline) wrong = too_late(0, 1, false);
+  if (wrong) {
+    outcome = *std::move(wrong);
+    return {};
   }
-  return bundle(BundleKind::answers, replies);
+  Read read{request, journey, outcome, {}};
+  if (!time.in_doubt && try_locally(read, time.span)) return {};
+  return wait(std::move(read), !time.in_doubt);
 }
 
-Found ReadPath::found_here(const Placed& placed, const LocalObject& local, WallTime as_of) const {
-  DotSet context = filled_context(local.object, local.seen);
-  for (const Sibling& sibling : local.object.live) context.add(sibling.dot);
-  Found found = found_of(placed, local.object, context, as_of);
-  found.answered = found.primaries = 1;
-  with_.statistics.siblings_per_read.record(local.object.live.size());
-  return found;
+/// Places the key and looks it up in memory. True if that has settled the outcome.
+bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
+  const KeyName& name = read.request.name;
+  ReadQuestion& question = read.question;
+  const Placed& placed = question.placed = place(with_.metadata.view(), name);
+  // What this replica does for the reads of other nodes is counted as they ask.
+  if (placed.replicas.contains(with_.self)) load_.read(placed.arc);
+  const Outcome<ReadDemands> demands =
+      placed.view->strong(name.bucket) != nullptr
+          ? strong_bucket(name.bucket)
+          : read_demands(read.request, *placed.bucket, placed.replicas.reads.size());
+  if (!demands) {
+    read.outcome = demands.error();
+    return true;
+  }
+  question.demands = *demands;
+  question.deadline = read.request.deadline;
+  question.as_of = time.earliest;
+  question.at_hand.reset();
+  if (std::ranges::count(placed.replicas.reads, with_.self) == 0) return false;
+  OpenSpan span = tracer_.begin(read.journey.trace, "storage");
+  question.at_hand = replica_at_hand(with_, placed.arc, placed.data_key, question.as_of);
+  span.end();
+  if (!question.at_hand) return false;
+  read.journey.storage = with_.loop.clock().now() - time.at;
+  with_.statistics.latency[Operation::get][Stage::storage].record(read.journey.storage);
+  if (demands->r > 1) return false;
+  read.outcome = found_here(with_, question);
+  return true;
 }
 
-// Where memory has this node's copy nobody waits for its disk.
-std::optional<LocalObject> ReadPath::at_hand(const Placed& placed, WallTime as_of,
-                                             Journey& journey) const {
-  if (std::ranges::count(placed.replicas.reads, with_.self) == 0) return std::nullopt;
-  const Instant began = with_.loop.clock().now();
-  const OpenSpan span = tracer_.begin(journey.trace, "storage");
-  std::optional<LocalObject> here = replica_at_hand(with_, placed.arc, placed.data_key, as_of);
-  if (!here) return here;
-  journey.storage = with_.loop.clock().now() - began;
-  with_.statistics.latency[Operation::get][Stage::storage].record(journey.storage);
-  return here;
-}
-
-Task<Outcome<Found>> ReadPath::get(Get request, Journey& journey) {
-  if (auto wrong = check_name(request.name)) co_return std::move(*wrong);
-  if (with_.loop.clock().now() >= request.deadline) co_return too_late(0, 1, false);
-  if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(request.deadline);
+Continuation ReadPath::wait(Read read, bool tried) {
+  const Instant deadline = read.request.deadline;
+  if (!tried) {
+    co_await with_.clocks.confirm(deadline);
+    if (try_locally(read, with_.clocks.span())) co_return;
+  }
+  ReadQuestion& question = read.question;
+  const ValueThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
   ByteSemaphore::Permit memory;
-  while (true) {
-    Placed placed = place(with_.metadata.view(), request.name);
-    if (placed.view->strong(request.name.bucket) != nullptr)
-      co_return strong_bucket(request.name.bucket);
-    const Epoch epoch = placed.view->epoch();
-    const auto demands = read_demands(request, *placed.bucket, placed.replicas.reads.size());
-    if (!demands) co_return demands.error();
-    const WallTime as_of = with_.time();
-    std::optional<LocalObject> here = at_hand(placed, as_of, journey);
-    if (here && demands->r == 1) co_return found_here(placed, *here, as_of);
-    const ValueThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
-    if (const std::size_t bytes = throttled_size(here); bytes > 0 && throttle != nullptr) {
+  do {
+    if (const std::size_t bytes = throttled_size(question.at_hand);
+        bytes > 0 && throttle != nullptr) {
       if (!memory.granted()) memory = throttle->try_admit_read(bytes);
       if (!memory.granted()) {
-        here.reset();  // read again when there is memory to keep it
-        memory = co_await throttle->admit_read(with_.loop.clock(), bytes, request.deadline);
-        if (!memory.granted()) co_return too_late(0, demands->r, false);
-        continue;
+        question.at_hand.reset();  // read again when there is memory to keep it
+        memory = co_await throttle->admit_read(with_.loop.clock(), bytes, deadline);
+        if (memory.granted()) continue;
+        read.outcome = too_late(0, question.demands.r, false);
+        co_return;
       }
     }
-    Question question{std::move(placed), *demands, request.deadline, as_of, std::move(here)};
-    Reading reading(with_, tracer_, *fetcher_, std::move(question), journey);
-    Outcome<Found> outcome = co_await reading.run();
-    if (outcome || !reading.stale()) co_return outcome;
+    const bool stale =
+        co_await read_from_quorum(with_, tracer_, *fetcher_, question, read.journey, read.outcome);
+    if (!stale) co_return;
     // The arc has other replicas since: asked again, under the newer view.
-    Task<bool> newer = reach_epoch(with_.metadata, with_.loop.clock(), epoch + 1, request.deadline);
-    if (!co_await std::move(newer)) co_return outcome;
+    const Epoch next = question.placed.view->epoch() + 1;
+    Task<bool> newer = reach_epoch(with_.metadata, with_.loop.clock(), next, deadline);
+    if (!co_await std::move(newer)) co_return;
     with_.statistics.stale_epochs.add();
-  }
+  } while (!try_locally(read, with_.clocks.span()));
 }
 
 }  // namespace ouro::kv

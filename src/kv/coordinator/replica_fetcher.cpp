@@ -1,102 +1,102 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 
 #include "kv/wire/bundle.hpp"
-#include "runtime/coroutine.hpp"
-#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 namespace ouro::kv {
 namespace {
-
-struct PendingFetch : ReplicaFetcher::Fetch {
-  Instant began;
-};
 
 /// A replica that rejects a fetch at once must not look like the fastest one.
 bool shows_latency(const Result<FetchAnswer>& answer) {
   return answer || answer.error().code == ErrorCode::stale_epoch;
 }
 
-void complete_fetch(const Collaborators& with, NodeId node, const PendingFetch& fetch,
-                    Result<FetchAnswer> answer) {
-  const Duration time = with.loop.clock().now() - fetch.began;
-  if (shows_latency(answer)) with.statistics.latency[Operation::get][Stage::replica].record(time);
-  fetch.inbox->send(FetchResult{node, fetch.order.digest_only, std::move(answer), time});
-}
-
-Task<void> fetch_singly(Collaborators with, NodeId node, PendingFetch fetch, OpenSpan span) {
-  Message message = encode(fetch.order);
-  add_trace(message, span.context());
-  PeerWatch::Call call(with.watch, node, PeerWatch::Call::Kind::read);
-  const Result<Message> reply = co_await with.loop.peers().call(node, PeerLane::foreground,
-                                                                std::move(message), fetch.deadline);
-  span.end();
-  Result<FetchAnswer> answer = reply ? decode_fetch_reply(*reply) : reply.error();
-  if (shows_latency(answer)) call.answered();
-  complete_fetch(with, node, fetch, std::move(answer));
-}
-
-Task<void> fetch_together(Collaborators with, NodeId node, std::vector<PendingFetch> fetches) {
-  std::vector<Message> parts;
-  parts.reserve(fetches.size());
-  for (const PendingFetch& fetch : fetches) parts.push_back(encode(fetch.order));
-  Message message = bundle(BundleKind::fetches, parts);
-  // The latest: each read watches its own deadline.
-  const Instant deadline = std::ranges::max_element(fetches, {}, &PendingFetch::deadline)->deadline;
-  PeerWatch::Call call(with.watch, node, PeerWatch::Call::Kind::read);
-  const Result<Message> reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
-  if (!reply) {
-    for (const PendingFetch& fetch : fetches) complete_fetch(with, node, fetch, reply.error());
-    co_return;
-  }
-  const Result<std::vector<Message>> replies = unbundle(BundleKind::answers, *reply);
-  const bool readable = replies && replies->size() == fetches.size();
-  for (std::size_t i = 0; i < fetches.size(); ++i) {
-    if (readable && !is_left_out((*replies)[i])) {
-      call.answered();
-      complete_fetch(with, node, fetches[i], decode_fetch_reply((*replies)[i]));
-    } else {
-      with.nursery.spawn(fetch_singly(with, node, std::move(fetches[i]), OpenSpan()));
-    }
-  }
-}
-
 }  // namespace
 
-struct ReplicaFetcher::Bundle {
-  std::vector<PendingFetch> fetches;
+/// Owned by the callback that gets the reply.
+struct ReplicaFetcher::Call {
+  Call(const Nursery::Ticket& ticket, NodeId to, std::vector<Fetch> sent, OpenSpan opened,
+       PeerWatch& watch)
+      : work(ticket),
+        node(to),
+        fetches(std::move(sent)),
+        span(std::move(opened)),
+        watched(watch, to, CallKind::read) {}
+
+  Nursery::Ticket work;
+  NodeId node;
+  std::vector<Fetch> fetches;
+  OpenSpan span;
+  PeerWatch::Call watched;
 };
 
-void ReplicaFetcher::start(NodeId node, Fetch fetch, OpenSpan span) {
-  PendingFetch pending{std::move(fetch), with_.loop.clock().now()};
-  const bool traced = span.context().sampled;
-  if (traced || pending.order.kept || with_.metadata.view()->feature_level() < 2) {
-    with_.nursery.spawn(fetch_singly(with_, node, std::move(pending), std::move(span)));
-    return;
-  }
-  std::weak_ptr<Bundle>& newest = bundles_[node];
-  if (const auto open = newest.lock(); open && open->fetches.size() < bundle_fetches_max) {
-    open->fetches.push_back(std::move(pending));
-    return;
-  }
-  auto open = std::make_shared<Bundle>();
-  open->fetches.push_back(std::move(pending));
-  newest = open;
-  with_.nursery.spawn(send(with_, node, std::move(open)));
+void ReplicaFetcher::start(NodeId node, Fetch&& fetch, OpenSpan span) {
+  if (span || fetch.order.kept || with_.metadata.view()->feature_level() < 2)
+    return send_singly(node, std::move(fetch), std::move(span), with_.nursery.ticket());
+  constexpr std::size_t usual_count = 8;
+  std::vector<Fetch>& queued = queued_[node];
+  queued.reserve(usual_count);
+  queued.push_back(std::move(fetch));
+  if (queued.size() == bundle_fetches_max)
+    send(node, std::exchange(queued, {}), OpenSpan(), with_.nursery.ticket());
+  else if (!std::exchange(flush_scheduled_, true))
+    flush_timer_->call_soon([this] { flush(); });
 }
 
-Task<void> ReplicaFetcher::send(Collaborators with, NodeId node, std::shared_ptr<Bundle> open) {
-  co_await yield_to(with.loop.executor());
-  std::vector<PendingFetch> fetches = std::move(open->fetches);
-  open.reset();  // the only owner: later fetches start a new bundle
-  Task<void> sending = fetches.size() == 1
-                           ? fetch_singly(with, node, std::move(fetches.front()), OpenSpan())
-                           : fetch_together(with, node, std::move(fetches));
-  co_await std::move(sending);
+void ReplicaFetcher::flush() {
+  flush_scheduled_ = false;
+  const Nursery::Ticket work = with_.nursery.ticket();
+  for (auto& [node, queued] : queued_)
+    if (!queued.empty()) send(node, std::exchange(queued, {}), OpenSpan(), work);
+}
+
+void ReplicaFetcher::send_singly(NodeId node, Fetch fetch, OpenSpan span,
+                                 const Nursery::Ticket& work) {
+  std::vector<Fetch> one;
+  one.push_back(std::move(fetch));
+  send(node, std::move(one), std::move(span), work);
+}
+
+void ReplicaFetcher::send(NodeId node, std::vector<Fetch> fetches, OpenSpan span,
+                          const Nursery::Ticket& work) {
+  if (!work) return;  // the node shuts down
+  Packer packer = Packer::of_requests(BundleKind::fetches, fetches.size());
+  for (const Fetch& fetch : fetches) {
+    Message request = encode(fetch.order);
+    if (span) add_trace(request, span.context());
+    packer.add(std::move(request));
+  }
+  // The latest: each read watches its own deadline.
+  const Instant deadline = std::ranges::max_element(fetches, {}, &Fetch::deadline)->deadline;
+  auto call = std::make_unique<Call>(work, node, std::move(fetches), std::move(span), with_.watch);
+  with_.loop.peers().send(
+      node, PeerLane::foreground, packer.take(), deadline,
+      [this, sent = std::move(call)](const Result<Message>& reply) { on_reply(*sent, reply); });
+}
+
+void ReplicaFetcher::on_reply(Call& call, const Result<Message>& reply) {
+  const std::size_t count = call.fetches.size();
+  const Instant now = with_.loop.clock().now();
+  call.span.end();
+  const Result<std::vector<MessageView>> replies =
+      reply ? unpack_replies(*reply, count) : reply.error();
+  for (std::size_t i = 0; i < count; ++i) {
+    Fetch& fetch = call.fetches[i];
+    if (reply && count > 1 && (!replies || is_left_out((*replies)[i]))) {
+      send_singly(call.node, std::move(fetch), OpenSpan(), call.work);
+      continue;
+    }
+    FetchResult result{call.node, fetch.order.digest_only,
+                       replies ? decode_fetch_reply((*replies)[i]) : replies.error(),
+                       now - fetch.began};
+    if (shows_latency(result.fetched)) {
+      call.watched.answered();
+      with_.statistics.latency[Operation::get][Stage::replica].record(result.time);
+    }
+    fetch.inbox->send(std::move(result));
+  }
 }
 
 }  // namespace ouro::kv

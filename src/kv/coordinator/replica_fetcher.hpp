@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <variant>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -37,22 +38,29 @@ class ReplicaFetcher {
     FetchOrder order;
     Instant deadline;
     std::shared_ptr<ReadInbox> inbox;  ///< Receives exactly one FetchResult.
+    Instant began;
   };
 
   /// The bounds of a bundle: fetches, and bytes of their responses.
   static constexpr std::size_t bundle_fetches_max = 64, bundle_bytes_max = 256 << 10;
 
-  explicit ReplicaFetcher(Collaborators with) : with_(with) {}
+  explicit ReplicaFetcher(Collaborators with)
+      : with_(with), flush_timer_(with.loop.clock().make_timer()) {}
 
   /// `span` ends when the response arrives. A traced fetch is never bundled.
-  void start(NodeId node, Fetch fetch, OpenSpan span);
+  void start(NodeId node, Fetch&& fetch, OpenSpan span);
 
  private:
-  struct Bundle;
-  static Task<void> send(Collaborators with, NodeId node, std::shared_ptr<Bundle> open);
+  struct Call;
+  void flush();
+  void send(NodeId node, std::vector<Fetch> fetches, OpenSpan span, const Nursery::Ticket& work);
+  void send_singly(NodeId node, Fetch fetch, OpenSpan span, const Nursery::Ticket& work);
+  void on_reply(Call& call, const Result<Message>& reply);
 
   Collaborators with_;
-  std::map<NodeId, std::weak_ptr<Bundle>> bundles_;  // the newest for each peer
+  std::map<NodeId, std::vector<Fetch>> queued_;  // one entry for each member at most
+  std::unique_ptr<Timer> flush_timer_;
+  bool flush_scheduled_ = false;
 };
 
 }  // namespace ouro::kv

@@ -1,6 +1,5 @@
 #include "kv/coordinator/replicator.hpp"
 
-#include "kv/flow/when_all.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
@@ -8,7 +7,7 @@
 namespace ouro::kv::writing {
 
 void Replicator::add(const WritePtr& write) {
-  const std::vector<NodeId>& replicas = write->tally->waited_for();
+  const NodeList& replicas = write->tally->waited_for();
   if (replicas.empty()) return;
   const Placed& placed = write->placed;
   ApplyOrder order;
@@ -16,6 +15,7 @@ void Replicator::add(const WritePtr& write) {
   order.data_key = placed.data_key;
   order.n = placed.arc.n;
   order.frame = std::move(write->local.frame);
+  order.record_head = std::exchange(write->local.record_head, {});
   order.durability = write->demands.durability;
   if (write->lookup == Lookup::votes) order.unconditional = write->local.dot;
   write->frame = encode(order);
@@ -24,20 +24,49 @@ void Replicator::add(const WritePtr& write) {
   for (const NodeId replica : replicas) queued_.add(write, to_integer(replica), bytes);
 }
 
-void Replicator::flush() {
-  for (Group& group : queued_.take()) with_.nursery.spawn(send(std::move(group)));
+void Replicator::flush(const Nursery::Ticket& work) {
+  for (Group& group : queued_.take())
+    if (work) send(std::move(group), work);
 }
 
-Task<void> Replicator::send(Group group) {
+void Replicator::send(Group group, const Nursery::Ticket& work) {
   const NodeId replica = node_of(group);
-  const Instant began = with_.loop.clock().now();
-  const Result<std::vector<Message>> replies = co_await call(group);
-  const Duration time = with_.loop.clock().now() - began;
-  std::vector<Task<void>> follow_ups;
-  for (std::size_t i = 0; i < group.writes.size(); ++i) {
-    const WritePtr& write = group.writes[i];
-    if (replies && group.writes.size() > 1 && is_left_out((*replies)[i])) {
-      follow_ups.push_back(send(group_of_one(write, replica)));
+  if (!with_.loop.peers().reachable(replica) || with_.watch.mute(replica)) {
+    const Error away{ErrorCode::unreachable, "the node cannot be reached"};
+    for (const WritePtr& write : group.writes) report(write, {replica, away}, work);
+    return;
+  }
+  const PendingWrite& first = *group.writes.front();
+  OpenSpan span = tracer_.begin(first.order.trace, "replica", SpanKind::client);
+  Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
+  if (span) {
+    Message traced = first.frame;
+    add_trace(traced, span.context());
+    packer.add(std::move(traced));
+  }
+  for (std::size_t i = span ? 1 : 0; i < group.writes.size(); ++i)
+    packer.add(group.writes[i]->frame);
+  with_.statistics.frames_sent.add(group.writes.size());
+  with_.statistics.frame_messages.add();
+  const Instant deadline = group.deadline;
+  auto call = std::make_unique<GroupCall>(work, std::move(group), std::move(span), with_.watch,
+                                          CallKind::apply);
+  with_.loop.peers().send(
+      replica, PeerLane::foreground, packer.take(), deadline,
+      [this, sent = std::move(call)](const Result<Message>& reply) { on_reply(*sent, reply); });
+}
+
+void Replicator::on_reply(GroupCall& call, const Result<Message>& reply) {
+  const std::vector<WritePtr>& writes = call.group.writes;
+  const NodeId replica = node_of(call.group);
+  const Duration time = with_.loop.clock().now() - call.watched.begun();
+  call.span.end();
+  if (reply) call.watched.answered();
+  const Result<std::vector<MessageView>> replies =
+      reply ? unpack_replies(*reply, writes.size()) : reply.error();
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    if (replies && writes.size() > 1 && is_left_out((*replies)[i])) {
+      send(group_of_one(writes[i], replica), call.work);
       continue;
     }
     if (replies) with_.statistics.latency[Operation::put][Stage::replica].record(time);
@@ -45,32 +74,15 @@ Task<void> Replicator::send(Group group) {
     answer.status =
         replies ? decode_apply_reply((*replies)[i], &answer.context) : Status(replies.error());
     answer.time = time;
-    if (answer.status || answer.status.error().code == ErrorCode::stale_epoch)
-      listener_(write, answer);
-    else
-      follow_ups.push_back(keep_hint(write, std::move(answer)));
+    report(writes[i], std::move(answer), call.work);
   }
-  if (!follow_ups.empty()) co_await when_all(with_.loop.clock(), std::move(follow_ups));
 }
 
-/// One reply for each write.
-Task<Result<std::vector<Message>>> Replicator::call(const Group& group) {
-  const NodeId replica = node_of(group);
-  if (!with_.loop.peers().reachable(replica) || with_.watch.mute(replica))
-    co_return Error{ErrorCode::unreachable, "the node cannot be reached"};
-  const PendingWrite& first = *group.writes.front();
-  const OpenSpan span = tracer_.begin(first.order.trace, "replica", SpanKind::client);
-  Message traced = first.frame;
-  add_trace(traced, span.context());
-  RequestPacker packer(std::move(traced), group.writes.size());
-  for (std::size_t i = 1; i < group.writes.size(); ++i) packer.add(group.writes[i]->frame);
-  Message request = packer.take();
-  PeerWatch::Call watched(with_.watch, replica, PeerWatch::Call::Kind::apply);
-  Result<Message> reply = co_await with_.loop.peers().call(replica, PeerLane::foreground,
-                                                           std::move(request), group.deadline);
-  if (!reply) co_return reply.error();
-  watched.answered();
-  co_return unpack_replies(std::move(*reply), group.writes.size());
+void Replicator::report(const WritePtr& write, Answer&& answer, const Nursery::Ticket& work) {
+  if (answer.status || answer.status.error().code == ErrorCode::stale_epoch)
+    listener_(write, answer);
+  else
+    work.spawn(keep_hint(write, std::move(answer)));
 }
 
 Task<void> Replicator::keep_hint(WritePtr write, Answer answer) {
@@ -83,7 +95,7 @@ Task<void> Replicator::keep_hint(WritePtr write, Answer answer) {
 
 void Replicator::stand_in_early(const WritePtr& write) {
   // A copy, because a spawned task may run at once and change the tally.
-  const std::vector<NodeId> late = write->tally->waited_for();
+  const NodeList late = write->tally->waited_for();
   for (const NodeId replica : late) with_.nursery.spawn(keep_hint_early(write, replica));
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/function.hpp"
+#include "kv/coordinator/group_call.hpp"
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/hints/hint_collaborators.hpp"
 #include "runtime/tracer.hpp"
@@ -25,13 +26,15 @@ class Replicator {
   void add(const WritePtr& write);
   /// Sends what was queued, as one message per peer and group. What a replica does not take is kept
   /// as a hint. The listener gets one answer for each write and replica.
-  void flush();
+  void flush(const Nursery::Ticket& work);
+  bool has_queued() const { return !queued_.empty(); }
   /// Stores hints for the replicas that have not responded yet, and reports those that succeed.
   void stand_in_early(const WritePtr& write);
 
  private:
-  Task<void> send(Group group);
-  Task<Result<std::vector<Message>>> call(const Group& group);
+  void send(Group group, const Nursery::Ticket& work);
+  void on_reply(GroupCall& call, const Result<Message>& reply);
+  void report(const WritePtr& write, Answer&& answer, const Nursery::Ticket& work);
   Task<void> keep_hint(WritePtr write, Answer answer);
   Task<void> keep_hint_early(WritePtr write, NodeId replica);
   std::shared_ptr<StandIns> stand_ins_of(PendingWrite& write) const;

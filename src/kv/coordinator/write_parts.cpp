@@ -15,7 +15,7 @@ namespace {
 // The quorums of a write: of the arc's list, and while the arc moves of the other list too.
 JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands) {
   const auto list = [](std::span<const NodeId> nodes) {
-    return std::vector<NodeId>(nodes.begin(), nodes.end());
+    return NodeList(nodes.begin(), nodes.end());
   };
   std::optional<WriteQuorum> joint;
   if (const std::size_t size = placed.replicas.joint.size(); size > 0) {
@@ -28,12 +28,12 @@ JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const Write
                      std::move(joint));
 }
 
-std::vector<NodeId> others(const cluster::Replicas& replicas, NodeId self) {
-  if (!has_others(replicas, self)) return {};
-  std::vector<NodeId> nodes(replicas.writes.begin(), replicas.writes.end());
+NodeList others(const cluster::Replicas& replicas, NodeId self) {
+  NodeList nodes;
+  for (const NodeId node : replicas.writes)
+    if (node != self) nodes.push_back(node);
   for (const NodeId node : replicas.joint)
-    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
-  std::erase(nodes, self);
+    if (node != self && std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
   return nodes;
 }
 
@@ -68,10 +68,13 @@ Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& 
 
 void Tally::take(const Answer& answer) {
   // Each replica gives one final answer.
-  if (answer.node == self_)
+  if (answer.node == self_) {
     check(!std::exchange(here_, true));
-  else if (!answer.early)
-    check(std::erase(waited_for_, answer.node) == 1);
+  } else if (!answer.early) {
+    const auto replica = std::ranges::find(waited_for_, answer.node);
+    check(replica != waited_for_.end());
+    waited_for_.erase(replica);
+  }
   if (answer.status) {
     if (!answer.context.empty()) missed_.add(answer.context);
     return quorum_.acknowledge(answer.node);
@@ -138,6 +141,11 @@ Failure stale_epoch(Epoch epoch, bool indeterminate) {
 Failure still_behind() {
   Failure failure = stale_epoch(0, false);
   failure.detail = "the coordinating node was down and has not caught up on this arc: try again";
+  return failure;
+}
+
+Failure left_to_next(Failure failure) {
+  failure.code = FailureCode::stale_epoch;
   return failure;
 }
 

@@ -3,13 +3,13 @@
 
 #include "kv/coordinator/write_terms.hpp"
 #include "kv/journey.hpp"
+#include "kv/model/node_list.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/write_quorum.hpp"
 #include "kv/replica/local_write.hpp"
 #include "kv/wire/wire.hpp"
 
 #include <optional>
-#include <vector>
 
 namespace ouro::kv::writing {
 
@@ -35,14 +35,14 @@ class Tally {
   /// A replica refused because of the epoch.
   bool stale() const { return stale_; }
   /// The other nodes that have not answered.
-  const std::vector<NodeId>& waited_for() const { return waited_for_; }
+  const NodeList& waited_for() const { return waited_for_; }
   const JointQuorum& quorum() const { return quorum_; }
   /// The contexts of the votes that reported a value which the write has missed; empty if none did.
   const DotSet& missed() const { return missed_; }
 
  private:
   JointQuorum quorum_;
-  std::vector<NodeId> waited_for_;
+  NodeList waited_for_;
   DotSet missed_;
   NodeId self_;
   bool removed_;       // this node, from the cluster
@@ -63,6 +63,8 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
 Failure stale_epoch(Epoch epoch, bool indeterminate);
 /// The coordinator was down, and leaves the write to a replica that need not catch up first.
 Failure still_behind();
+/// With the code on which the origin, of any release, tries the next coordinator.
+Failure left_to_next(Failure failure);
 /// Of a write that its home loop did not queue, or failed to make durable.
 Failure commit_failure(const Error& error, const Placed& placed, const WriteDemands& demands);
 /// What to say of a write whose coordinator was asked and did not answer. Nothing: it has certainly

@@ -10,7 +10,6 @@
 #include "kv/model/targets.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -22,38 +21,29 @@ namespace {
 constexpr Duration group_slack_max = std::chrono::milliseconds(40);
 /// For a coordinator that was down to read what other replicas have.
 constexpr Duration look_first_timeout = std::chrono::milliseconds(500);
-constexpr std::size_t spare_timers_max = 1024;
 
 /// When a write that still has too few replicas is given to stand-ins. A node that is merely busy
 /// responds sooner (kv/flow/door.hpp).
 Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadline - now) / 4; }
 
-/// Why the write cannot succeed with the nodes that `self` reaches; nothing if it can.
-std::optional<Failure> unreachable_quorum(const writing::PendingWrite& write, NodeId self,
-                                          const Reachable& reachable) {
-  const std::span<const NodeId> replicas = write.placed.replicas.writes;
-  const auto primaries = static_cast<std::size_t>(std::ranges::count_if(
-      replicas, [&](NodeId node) { return node == self || reachable(node); }));
-  if (primaries == replicas.size()) return std::nullopt;
-  const WriteDemands& demands = write.demands;
-  const std::size_t votes = votes_possible(write.placed, self, demands.sloppy, reachable);
-  if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
-  if (primaries < demands.pw) return quorum_not_met(primaries, demands.pw, false);
-  const std::size_t majority = quorum_size(0, replicas.size());
-  if (needs_majority(write.lookup) && primaries < majority)
-    return quorum_not_met(primaries, majority, false);
-  return std::nullopt;
-}
-
-/// With the code on which the origin, of any release, tries the next coordinator.
-Failure left_to_next(Failure failure) {
-  failure.code = FailureCode::stale_epoch;
-  return failure;
-}
-
 }  // namespace
 
-/// A group between its hop to the home loop and the last report from there.
+/// The writes of one call of start(), with one timer for all their timeouts.
+struct WritePipeline::Request {
+  Request(std::vector<WritePtr> all, Done when_done, Clock& clock, Instant first_alarm)
+      : writes(std::move(all)),
+        done(std::move(when_done)),
+        timer(clock.make_timer()),
+        waiter(writes, *timer, first_alarm) {}
+
+  std::vector<WritePtr> writes;
+  Done done;
+  std::unique_ptr<Timer> timer;
+  writing::Waiter waiter;
+  std::size_t index = 0;  ///< In requests_.
+};
+
+/// A group from the start of its commit to the last report.
 struct WritePipeline::Commit {
   std::vector<WritePtr> writes;
   OpenSpan span;
@@ -65,46 +55,23 @@ WritePipeline::WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& lo
     : with_(with),
       tracer_(tracer),
       load_(load),
-      replicator_(with, tracer, [this](const WritePtr& write, const writing::Answer& answer) {
-        on_answer(write, answer);
-      }) {}
+      replicator_(with, tracer,
+                  [this](const WritePtr& write, const writing::Answer& answer) {
+                    on_answer(write, answer);
+                  }),
+      flush_timer_(with.loop.clock().make_timer()) {}
 
-Task<Outcome<Written>> WritePipeline::write(WriteOrder order, Instant deadline, Journey& journey) {
-  order.trace = journey.trace;
-  WritePtr pending = std::make_shared<writing::PendingWrite>(std::move(order), deadline, false);
-  co_await run(std::span(&pending, 1), deadline);
-  journey.replica = pending->journey.replica;
-  journey.storage = pending->journey.storage;
-  co_return std::move(*pending->outcome);
-}
+WritePipeline::~WritePipeline() = default;
 
-Task<std::vector<WriteResult>> WritePipeline::write_all(std::vector<WriteOrder> orders,
-                                                        Instant deadline, TraceContext trace,
-                                                        Origin origin) {
-  std::vector<WritePtr> writes;
-  writes.reserve(orders.size());
-  for (WriteOrder& order : orders) {
-    order.trace = trace;
-    writes.push_back(std::make_shared<writing::PendingWrite>(std::move(order), deadline,
-                                                             origin == Origin::peer));
-  }
-  co_await run(writes, deadline);
-  std::vector<WriteResult> results;
-  results.reserve(writes.size());
-  for (const WritePtr& each : writes) results.push_back({std::move(*each->outcome), each->journey});
-  co_return results;
-}
-
-/// Starts the writes of one request and waits for them, with one timer for all their timeouts.
-Task<void> WritePipeline::run(std::span<WritePtr> writes, Instant deadline) {
-  Clock& clock = with_.loop.clock();
-  if (spare_timers_.empty()) spare_timers_.push_back(clock.make_timer());
-  std::unique_ptr<Timer> timer = std::move(spare_timers_.back());
-  spare_timers_.pop_back();
-  const Instant began = clock.now();
+void WritePipeline::start(std::vector<WritePtr> writes, Done done) {
+  const Instant began = with_.loop.clock().now();
+  const Instant deadline = writes.front()->deadline;
   // No write has an earlier alarm, so the timer is normally set once.
-  writing::Waiter waiter(writes, *timer, time_for_stand_ins(began, deadline));
-  for (const WritePtr& write : writes) {
+  Request& request = *requests_.emplace_back(std::make_unique<Request>(
+      std::move(writes), std::move(done), with_.loop.clock(), time_for_stand_ins(began, deadline)));
+  request.index = requests_.size() - 1;
+  watch(request);
+  for (const WritePtr& write : request.writes) {
     write->slack = std::min(group_slack_max, (deadline - began) / 16);
     if (auto wrong = check_name(write->order.name))
       write->finish(std::move(*wrong));
@@ -116,16 +83,33 @@ Task<void> WritePipeline::run(std::span<WritePtr> writes, Instant deadline) {
     else
       plan(write, true);
   }
-  while (waiter.open > 0) {
-    co_await timer->wait_until(waiter.until);
-    if (waiter.open == 0) break;
-    const Instant now = clock.now();
+}
+
+void WritePipeline::watch(Request& request) {
+  request.timer->call_at(request.waiter.until, [this, &request] { on_timer(request); });
+}
+
+void WritePipeline::on_timer(Request& request) {
+  std::vector<WritePtr>& writes = request.writes;
+  if (request.waiter.open > 0) {
+    const Instant now = with_.loop.clock().now();
     for (std::size_t i = 0; i < writes.size(); ++i)
       if (writes[i]->alarm <= now) on_alarm(WritePtr(writes[i]), now);  // which may be replaced
-    waiter.until = Instant::max();
-    for (const WritePtr& write : writes) waiter.until = std::min(waiter.until, write->alarm);
+    request.waiter.until = Instant::max();
+    for (const WritePtr& write : writes)
+      request.waiter.until = std::min(request.waiter.until, write->alarm);
+    if (request.waiter.open > 0) return watch(request);
   }
-  if (spare_timers_.size() < spare_timers_max) spare_timers_.push_back(std::move(timer));
+  std::vector<WriteResult> results;
+  results.reserve(writes.size());
+  for (const WritePtr& write : writes)
+    results.push_back({std::move(*write->outcome), write->journey.replica, write->journey.storage});
+  Done done = std::move(request.done);
+  const std::size_t index = request.index;
+  requests_.back()->index = index;
+  std::swap(requests_[index], requests_.back());
+  requests_.pop_back();
+  done(std::move(results));
 }
 
 void WritePipeline::on_alarm(const WritePtr& write, Instant now) {
@@ -142,9 +126,7 @@ void WritePipeline::on_alarm(const WritePtr& write, Instant now) {
 /// The flush runs after all that the loop has ready now.
 void WritePipeline::schedule_flush() {
   if (std::exchange(flush_scheduled_, true)) return;
-  post_to(with_.loop.executor(), [this, alive = std::weak_ptr(alive_)] {
-    if (!alive.expired()) flush();
-  });
+  flush_timer_->call_soon([this] { flush(); });
 }
 
 void WritePipeline::flush() {
@@ -159,22 +141,31 @@ void WritePipeline::flush() {
       unprepared.push_back(std::move(write));
   }
   local_.clear();
+  // Once the node shuts down the groups are dropped, and their writes end by their alarms.
+  const Nursery::Ticket work = with_.nursery.ticket();
+  for (WritePtr& write : unprepared) work.spawn(prepare(std::move(write)));
+  for (writing::Group& group : commits_.take())
+    if (work) commit(std::move(group), work);
+  for (writing::Group& group : forwards_.take())
+    if (work) forward(std::move(group), work);
+  replicator_.flush(work);
   flush_scheduled_ = false;
-  for (WritePtr& write : unprepared) with_.nursery.spawn(prepare(std::move(write)));
-  for (writing::Group& group : commits_.take()) commit(std::move(group));
-  for (writing::Group& group : forwards_.take()) with_.nursery.spawn(forward(std::move(group)));
-  replicator_.flush();
+  if (!local_.empty() || !commits_.empty() || !forwards_.empty() || replicator_.has_queued())
+    schedule_flush();
 }
 
 // 1. Plan: check and place the write, and choose its coordinator, from one view.
 
 void WritePipeline::plan(const WritePtr& write, bool first) {
   WriteOrder& order = write->order;
-  const Placed before = std::exchange(write->placed, place(with_.metadata.view(), order.name));
   const Placed& placed = write->placed;
-  // What the votes reported holds only for the same generation of the bucket.
-  if (write->repeats && placed.data_key != before.data_key)
-    return write->finish(writing::stale_epoch(order.epoch, true));
+  if (auto view = with_.metadata.view(); view != placed.view) {
+    const std::string key_before = std::move(write->placed.data_key);
+    write->placed = place(std::move(view), order.name);
+    // What the votes reported holds only for the same generation of the bucket.
+    if (write->repeats && placed.data_key != key_before)
+      return write->finish(writing::stale_epoch(order.epoch, true));
+  }
   if (first && !placed.replicas.writes.empty() && placed.replicas.writes.front() == with_.self)
     load_.write(placed.arc);
   const bool strong = placed.view->strong(order.name.bucket) != nullptr;
@@ -196,7 +187,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   if (!demands) return write->finish(demands.error());
   write->demands = *demands;
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
-  Outcome<std::vector<NodeId>> nodes = candidates(*write);
+  Outcome<NodeList> nodes = candidates(*write);
   if (!nodes) return write->finish(nodes.error());
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
@@ -211,18 +202,17 @@ Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise
 }
 
 /// Who may coordinate, best first. A write that cannot succeed fails here and leaves no trace.
-Outcome<std::vector<NodeId>> WritePipeline::candidates(const writing::PendingWrite& write) {
-  if (write.repeats) return std::vector<NodeId>{with_.self};
+Outcome<NodeList> WritePipeline::candidates(const writing::PendingWrite& write) {
+  if (write.repeats) return NodeList{with_.self};
   const Reachable reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
   std::optional<Failure> unmet = unreachable_quorum(write, with_.self, reachable);
   if (write.from_peer) {
     // The origin reaches this node, but this node may be unable to connect to any other.
-    if (unmet && !write.order.last_resort) return left_to_next(*std::move(unmet));
-    return std::vector<NodeId>{with_.self};
+    if (unmet && !write.order.last_resort) return writing::left_to_next(*std::move(unmet));
+    return NodeList{with_.self};
   }
   if (unmet) return *std::move(unmet);
-  std::vector<NodeId> nodes =
-      write_coordinators(write.placed.replicas.writes, with_.self, reachable);
+  NodeList nodes = write_coordinators(write.placed.replicas.writes, with_.self, reachable);
   const auto responsive = [this](NodeId node) {
     return node == with_.self || !(with_.watch.silent(node) || with_.watch.slow(node));
   };
@@ -274,30 +264,38 @@ void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
   with_.nursery.spawn(plan_at(write, write->placed.view->epoch() + 1, failure));
 }
 
-Task<void> WritePipeline::forward(writing::Group group) {
-  const NodeId coordinator = writing::node_of(group);
-  const std::size_t count = group.writes.size();
+void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "forward", SpanKind::client);
-  Message first = encode(group.writes.front()->order);
-  add_trace(first, span.context());
-  RequestPacker packer(std::move(first), count);
-  for (std::size_t i = 1; i < count; ++i) packer.add(encode(group.writes[i]->order));
-  Message request = packer.take();
-  PeerWatch::Call watched(with_.watch, coordinator, PeerWatch::Call::Kind::other);
-  Result<Message> reply = co_await with_.loop.peers().call(coordinator, PeerLane::foreground,
-                                                           std::move(request), group.deadline);
-  span.end();
-  if (reply) watched.answered();
+  Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
+  for (const WritePtr& write : group.writes) {
+    Message request = encode(write->order);
+    if (span && write == group.writes.front()) add_trace(request, span.context());
+    packer.add(std::move(request));
+  }
+  const NodeId coordinator = writing::node_of(group);
+  const Instant deadline = group.deadline;
+  auto call = std::make_unique<writing::GroupCall>(work, std::move(group), std::move(span),
+                                                   with_.watch, CallKind::other);
+  with_.loop.peers().send(
+      coordinator, PeerLane::foreground, packer.take(), deadline,
+      [this, sent = std::move(call)](const Result<Message>& reply) { on_forwarded(*sent, reply); });
+}
+
+void WritePipeline::on_forwarded(writing::GroupCall& call, const Result<Message>& reply) {
+  const writing::Group& group = call.group;
+  const std::size_t count = group.writes.size();
+  call.span.end();
+  if (reply) call.watched.answered();
   const std::optional<Failure> lost =
       reply ? std::nullopt : writing::lost_on_its_way(reply.error());
-  const Result<std::vector<Message>> replies =
-      reply ? unpack_replies(std::move(*reply), count) : reply.error();
+  const Result<std::vector<MessageView>> replies =
+      reply ? unpack_replies(*reply, count) : reply.error();
   for (std::size_t i = 0; i < count; ++i) {
     const WritePtr& write = group.writes[i];
     if (!reply && !lost) {
       reroute(write, quorum_not_met(0, write->demands.w, false), false);
     } else if (replies && count > 1 && is_left_out((*replies)[i])) {
-      with_.nursery.spawn(forward(writing::group_of_one(write, coordinator)));
+      forward(writing::group_of_one(write, writing::node_of(group)), call.work);
     } else {
       with_.statistics.forwarded.add();
       Result<Outcome<Written>> outcome =
@@ -345,7 +343,7 @@ Task<void> WritePipeline::prepare(WritePtr write) {
   schedule_flush();
 }
 
-// 4. Commit: one hop to the home loop, and one engine batch, for each group.
+// 4. Commit: one engine batch for each group.
 
 void WritePipeline::queue_commit(WritePtr write) {
   const std::size_t home = with_.homes.loop_of(write->placed.arc);
@@ -353,7 +351,7 @@ void WritePipeline::queue_commit(WritePtr write) {
   commits_.add(std::move(write), home, bytes);
 }
 
-void WritePipeline::commit(writing::Group group) {
+void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
   const Instant now = with_.loop.clock().now();
   const TimeSpan time = with_.clocks.span();
   std::vector<LocalWrite> locals;
@@ -375,17 +373,15 @@ void WritePipeline::commit(writing::Group group) {
   if (locals.empty()) return;
   std::erase_if(group.writes, [](const WritePtr& w) { return w->phase == writing::Phase::done; });
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "storage");
-  auto state = std::make_shared<Commit>(
-      Commit{std::move(group.writes), std::move(span), now, locals.size()});
-  // Called on the home loop, which may also release the last reference. By then the last report
-  // has ended the span here, and the rest is plain data.
-  auto progress = [this, state, alive = std::weak_ptr(alive_),
-                   here = with_.loop.executor()](std::vector<WriteProgress> reports) {
-    post_to(here, [this, state, alive, heard = std::move(reports)]() mutable {
-      if (!alive.expired()) on_progress(*state, std::move(heard));
-    });
+  // If the home is another loop, that may destroy the handler. By then the last report has ended
+  // the span here, and the rest is plain data.
+  auto progress = [this, alive = std::weak_ptr(alive_),
+                   state = Commit{std::move(group.writes), std::move(span), now, locals.size()}](
+                      std::vector<WriteProgress> reports) mutable {
+    if (!alive.expired()) on_progress(state, std::move(reports));
   };
-  with_.nursery.spawn(with_.homes.coordinate_all(std::move(locals), std::move(progress)));
+  if (group.destination != with_.homes.here()) with_.statistics.loop_hops.add(locals.size());
+  with_.homes.start_writes(std::move(locals), work, std::move(progress));
 }
 
 void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> reports) {
@@ -482,6 +478,7 @@ Task<void> WritePipeline::renew(WritePtr write) {
   // Once the arc was given away, nothing here tells what became of the write.
   if (!held->seen.contains(write->local.dot)) co_return write->finish(changed);
   const WritePtr renewed = write->successor();
+  renewed->local.record_head = {};
   renewed->placed = std::move(placed);
   renewed->demands = *demands;
   renewed->local.frame = {

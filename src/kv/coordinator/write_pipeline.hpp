@@ -10,14 +10,13 @@
 #include "runtime/tracer.hpp"
 
 #include <memory>
-#include <span>
 #include <vector>
 
 namespace ouro::kv {
 
 struct WriteResult {
   Outcome<Written> outcome;
-  Journey journey;
+  Duration replica{}, storage{};  ///< As in Journey.
 };
 
 /// The writes of one event loop. The first reachable primary coordinates a write: it makes it
@@ -31,40 +30,43 @@ struct WriteResult {
 /// request or to many; nothing waits for a group to fill. Borrows what it is given.
 class WritePipeline {
  public:
-  /// A peer has already chosen this node as the coordinator.
-  enum class Origin { client, peer };
+  /// Gets the results of a request's writes, in their order.
+  using Done = UniqueFunction<void(std::vector<WriteResult>)>;
 
   WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& load);
+  ~WritePipeline();
 
-  /// A client's write. `journey` must stay valid until the result is there.
-  Task<Outcome<Written>> write(WriteOrder order, Instant deadline, Journey& journey);
-  /// At least one write, of different keys. The results are in the same order.
-  Task<std::vector<WriteResult>> write_all(std::vector<WriteOrder> orders, Instant deadline,
-                                           TraceContext trace, Origin origin);
+  /// At least one write, of different keys and with one deadline. `done` is called by then, and
+  /// never inside this call. Writes of another home loop cost a hop for each stage: see
+  /// WriteDispatcher.
+  void start(std::vector<writing::WritePtr> writes, Done done);
 
  private:
   using WritePtr = writing::WritePtr;
+  struct Request;
   struct Commit;
 
-  Task<void> run(std::span<WritePtr> writes, Instant deadline);
+  void watch(Request& request);
+  void on_timer(Request& request);
   void on_alarm(const WritePtr& write, Instant now);
   void schedule_flush();
   void flush();
 
   void plan(const WritePtr& write, bool first);
   Task<void> plan_at(WritePtr write, Epoch epoch, Failure otherwise);
-  Outcome<std::vector<NodeId>> candidates(const writing::PendingWrite& write);
+  Outcome<NodeList> candidates(const writing::PendingWrite& write);
 
   bool route(const WritePtr& write);
   void reroute(const WritePtr& write, const Failure& failure, bool delivered = true);
   void stand_in_or_fail(const WritePtr& write, const Failure& failure);
   void fail(const WritePtr& write, const Failure& failure);
-  Task<void> forward(writing::Group group);
+  void forward(writing::Group group, const Nursery::Ticket& work);
+  void on_forwarded(writing::GroupCall& call, const Result<Message>& reply);
 
   bool looks_first(const writing::PendingWrite& write) const;
   Task<void> prepare(WritePtr write);
   void queue_commit(WritePtr write);
-  void commit(writing::Group group);
+  void commit(writing::Group group, const Nursery::Ticket& work);
   void on_progress(Commit& commit, std::vector<WriteProgress> reports);
 
   void replicate(const WritePtr& write, Instant now);
@@ -80,8 +82,9 @@ class WritePipeline {
   writing::Grouper forwards_;    // by coordinator
   writing::Grouper commits_;     // by home loop
   writing::Replicator replicator_;
+  std::unique_ptr<Timer> flush_timer_;
   bool flush_scheduled_ = false;
-  std::vector<std::unique_ptr<Timer>> spare_timers_;
+  std::vector<std::unique_ptr<Request>> requests_;  // in progress, in no order
   std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);  // for posted work
 };
 

@@ -50,6 +50,7 @@ class ForegroundGovernor final : public Governor {
 
   /// A client's request, or this node's part in it, was answered just now, and took so long.
   void served(Served what, Duration time) { pace_.request(clock_.now(), time, what); }
+  void served(Served what, Duration time, Instant now) { pace_.request(now, time, what); }
 
   /// Another node replicated a client's write to this one, in a message of so many bytes.
   void replicated(std::size_t bytes) { pace_.replicated(bytes + item_cost); }

@@ -65,6 +65,7 @@ class PeerWatch {
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
     void answered() { answered_ = true; }
+    Instant begun() const { return begun_; }
 
    private:
     PeerWatch& watch_;

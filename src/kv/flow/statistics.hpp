@@ -110,6 +110,9 @@ struct Statistics {
   Counter retries_found;                 ///< Writes that had been carried out before.
   Counter repeated_writes;               ///< Writes that had missed an earlier value.
   Counter forwarded;                     ///< Writes that another node coordinated.
+  Counter frames_sent;                   ///< For each write and replica,
+  Counter frame_messages;                ///< in so many messages.
+  Counter loop_hops;                     ///< Writes and frames passed to their home loop.
 
   // Replicas that differ.
   Counter digest_mismatches;

@@ -27,6 +27,11 @@ void for_each_statistic(Visit&& visit) {
   visit("repeated_writes", "Writes repeated because their coordinator had missed an earlier value.",
         &S::repeated_writes);
   visit("forwarded_writes", "Writes forwarded to another coordinator.", &S::forwarded);
+  visit("replicated_writes", "Writes sent to other replicas, counted once for each replica.",
+        &S::frames_sent);
+  visit("replication_messages", "Messages that carried those writes.", &S::frame_messages);
+  visit("write_loop_hops", "Writes passed from one event loop to the loop that owns their key.",
+        &S::loop_hops);
 
   visit("digest_mismatches", "Reads for which replicas returned different digests.",
         &S::digest_mismatches);

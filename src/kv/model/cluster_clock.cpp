@@ -18,13 +18,15 @@ TimeSpan ClusterClock::span() const {
   return estimates_.read()->span(wall, local_.now());
 }
 
-bool ClusterClock::in_doubt() const {
+ClusterClock::Reading ClusterClock::read() const {
   const WallTime wall = local_.wall();
   const Instant instant = local_.now();
   const auto estimate = estimates_.read();
-  return estimate->stepped(wall, instant) || instant - estimate->at > estimate_lifetime ||
-         std::ranges::any_of(estimate->awaited,
-                             [this](NodeId node) { return peers_.reachable(node); });
+  const bool in_doubt = estimate->stepped(wall, instant) ||
+                        instant - estimate->at > estimate_lifetime ||
+                        std::ranges::any_of(estimate->awaited,
+                                            [this](NodeId node) { return peers_.reachable(node); });
+  return {estimate->span(wall, instant), in_doubt};
 }
 
 Task<void> ClusterClock::confirm(Instant deadline) {

@@ -34,7 +34,14 @@ class ClusterClock final : public Clock {
 
   /// True while a better estimate is on its way: after a start, a pause or a local step, or when a
   /// needed member has become reachable. A lasting disagreement only widens the span.
-  bool in_doubt() const;
+  bool in_doubt() const { return read().in_doubt; }
+
+  /// span() and in_doubt() from one reading of the local clocks.
+  struct Reading {
+    TimeSpan span;
+    bool in_doubt = false;
+  };
+  Reading read() const;
 
   /// Waits while in_doubt(), for confirm_within at most, and for no more than half of the time
   /// left until `deadline`.

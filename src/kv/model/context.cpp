@@ -20,7 +20,13 @@ std::uint32_t checksum_of(std::string_view bytes) {
   return static_cast<std::uint32_t>(hash64(bytes, context_seed));
 }
 
-bool fits(const DotSet& context) {
+Error damaged_context() {
+  return {ErrorCode::corruption, "the context is malformed: send it exactly as it was returned"};
+}
+
+}  // namespace
+
+bool fits_token(const DotSet& context) {
   constexpr std::size_t interval_size_max = 32;
   if (context.interval_count() < dots_size_max / interval_size_max) return true;
   std::string bytes;
@@ -28,14 +34,8 @@ bool fits(const DotSet& context) {
   return bytes.size() <= dots_size_max;
 }
 
-Error damaged_context() {
-  return {ErrorCode::corruption, "the context is malformed: send it exactly as it was returned"};
-}
-
-}  // namespace
-
 std::string encode_context(std::uint64_t key_hash, const DotSet& context) {
-  constexpr std::size_t usual_size = 96;
+  constexpr std::size_t usual_size = 256;
   std::string bytes;
   bytes.reserve(usual_size);
   bytes.push_back(context_version);
@@ -72,11 +72,11 @@ Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash) {
 }
 
 DotSet client_context(const DotSet& context, const DotSet& shown) {
-  if (fits(context)) return context;
+  if (fits_token(context)) return context;
   // Merges may have brought together more values than a token can name: then some of those, which
   // the next write replaces. Else all of them, and of the rest the newest boots: their values are
   // the likeliest to be on some replica still.
-  const bool names_all = fits(shown);
+  const bool names_all = fits_token(shown);
   const std::span<const Interval> more = names_all ? context.intervals() : shown.intervals();
   std::vector<Interval> intervals(more.begin(), more.end());
   std::stable_sort(intervals.begin(), intervals.end(), [](const Interval& a, const Interval& b) {
@@ -90,7 +90,7 @@ DotSet client_context(const DotSet& context, const DotSet& shown) {
   std::size_t good = 0;
   for (std::size_t bad = intervals.size(); bad - good > 1;) {
     const std::size_t middle = good + (bad - good) / 2;
-    (fits(with_first(middle)) ? good : bad) = middle;
+    (fits_token(with_first(middle)) ? good : bad) = middle;
   }
   return with_first(good);
 }

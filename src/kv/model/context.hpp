@@ -27,5 +27,7 @@ Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash);
 /// that fits. Else those dots and what fits of the rest: a write with a smaller context never loses
 /// a value; at worst a superseded one that only a lost replica knew to be dead shows up beside it.
 DotSet client_context(const DotSet& context, const DotSet& shown);
+/// Whether client_context() is `context` itself, as it nearly always is.
+bool fits_token(const DotSet& context);
 
 }  // namespace ouro::kv

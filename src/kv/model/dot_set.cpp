@@ -195,6 +195,10 @@ void DotSet::add_closed(const Actor& last) {
 
 void DotSet::add(const DotSet& other) {
   if (other.empty() || covers(other)) return;
+  if (other.covers(*this)) {
+    intervals_ = other.intervals_;
+    return;
+  }
   std::vector<Interval> joined;
   joined.reserve(intervals_.size() + other.intervals_.size());
   auto left = intervals_.begin();

@@ -47,31 +47,34 @@ Interval read_boot_range(StrictReader& strict, const Actor& last) {
 }  // namespace
 
 void DotSet::encode(std::string& out) const {
+  if (empty()) return out.push_back('\0');
+  constexpr std::size_t interval_size_max = 36;  // with its actor
+  Writer writer(out, 2 * varint_size_max + interval_size_max * intervals_.size());
   std::size_t actors = 0;
   for (std::size_t i = 0; i < intervals_.size(); ++i)
     actors += i == 0 || intervals_[i].actor != intervals_[i - 1].actor;
-  put_varint(out, actors);
+  writer.varint(actors);
   Actor previous;
   for (auto from = intervals_.begin(); from != intervals_.end();) {
     const Actor actor = from->actor;
     const auto to = std::find_if(from, intervals_.end(),
                                  [&](const Interval& next) { return next.actor != actor; });
-    put_varint(out, to_integer(actor.node) - to_integer(previous.node));
-    put_varint(out, actor.node == previous.node ? actor.boot - previous.boot - 1 : actor.boot);
+    writer.varint(to_integer(actor.node) - to_integer(previous.node));
+    writer.varint(actor.node == previous.node ? actor.boot - previous.boot - 1 : actor.boot);
     if (from->closed()) {  // alone: a boot within it has no intervals of its own
-      put_varint(out, from->since == 0 ? 0 : boot_range_mark);
-      if (from->since != 0) put_varint(out, actor.boot - from->since);
+      writer.varint(from->since == 0 ? 0 : boot_range_mark);
+      if (from->since != 0) writer.varint(actor.boot - from->since);
       previous = actor;
       ++from;
       continue;
     }
-    put_varint(out, static_cast<std::uint64_t>(to - from));
+    writer.varint(static_cast<std::uint64_t>(to - from));
     // Neighbours are at least one missing counter apart, and the first counter is 1: what cannot be
     // is not written, so that no bytes can mean it.
     std::uint64_t least = 1;
     for (; from != to; ++from) {
-      put_varint(out, from->first - least);
-      put_varint(out, from->last - from->first);
+      writer.varint(from->first - least);
+      writer.varint(from->last - from->first);
       least = from->last + 2;
     }
     previous = actor;
@@ -83,6 +86,7 @@ Result<DotSet> DotSet::decode(Reader& reader) {
   DotSet set;
   Actor actor;
   const std::uint64_t actors = strict.number(interval_count_max);
+  set.intervals_.reserve(std::min<std::uint64_t>(actors, reader.rest().size()));
   for (std::uint64_t a = 0; a < actors && strict.ok(); ++a) {
     actor = read_actor(strict, actor);
     std::uint64_t count = strict.number(boot_range_mark);

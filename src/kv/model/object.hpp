@@ -104,6 +104,12 @@ std::size_t cut_to_record(Object& object);
 /// then the values, which are shared and not copied. The record is the concatenation of the pieces.
 /// An object must keep the limits above and have its siblings in order (checked).
 std::vector<SharedBytes> encode_record(const Object& object);
+/// The two steps of that. A head that was made or received for the same `live` and `rest` is used
+/// again instead of encoded again.
+SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& rest);
+std::vector<SharedBytes> record_pieces(SharedBytes head, const std::vector<Sibling>& live);
+/// The head of `record`, which decode_record() has turned into `object`.
+SharedBytes head_of_record(const SharedBytes& record, const Object& object);
 
 /// The object of a record; its values are parts of `record`. Error corruption for everything that
 /// encode_record() does not write, unsupported for a later version. Damage inside of a value cannot

@@ -72,7 +72,7 @@ Result<ArcId> arc_for_replica(const cluster::View& view, Epoch epoch, std::strin
     return Error{ErrorCode::corruption, "a peer requested a key with n = " + std::to_string(n)};
   // What was kept for this node before the bucket parted from others belongs to it all the same.
   const ArcId named{view.arc_of(key->token), n, view.ring().arc_count()};
-  const ArcId arc = parted(view, named, data_key).value_or(named);
+  const ArcId arc = view.youngest() == 0 ? named : parted(view, named, data_key).value_or(named);
   if (epoch < view.changed_at(arc.arc))
     return Error{ErrorCode::stale_epoch,
                  "the request has epoch " + std::to_string(epoch) + ", but arc " +

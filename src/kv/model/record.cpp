@@ -28,10 +28,10 @@ Error damaged(std::string_view what) {
   return {ErrorCode::corruption, "object record: " + std::string(what)};
 }
 
-void put_dot(std::string& out, const Dot& dot) {
-  put_varint(out, to_integer(dot.actor.node));
-  put_varint(out, dot.actor.boot);
-  put_varint(out, dot.counter);
+void put_dot(Writer& out, const Dot& dot) {
+  out.varint(to_integer(dot.actor.node));
+  out.varint(dot.actor.boot);
+  out.varint(dot.counter);
 }
 
 Dot read_dot(StrictReader& strict) {
@@ -44,8 +44,8 @@ Dot read_dot(StrictReader& strict) {
   return dot;
 }
 
-bool has_stamp_lead(const Object& object) {
-  return std::ranges::any_of(object.live, [](const Sibling& s) { return s.stamp_lead != 0; });
+bool has_stamp_lead(const std::vector<Sibling>& live) {
+  return std::ranges::any_of(live, [](const Sibling& s) { return s.stamp_lead != 0; });
 }
 
 void put_sibling(std::string& out, const Sibling& sibling, bool dated) {
@@ -54,29 +54,34 @@ void put_sibling(std::string& out, const Sibling& sibling, bool dated) {
   check(sibling.meta.size() <= meta_size_max);
   check(sibling.idempotency_key.size() <= idempotency_key_size_max);
   check(sibling.value.size() <= value_size_max);
-  put_dot(out, sibling.dot);
-  put_fixed(out, sibling.stamp.packed);
-  if (dated) put_varint(out, sibling.stamp_lead);
-  put_varint(out, sibling.expires | (sibling.removed ? removed_flag : 0));
-  put_sized(out, sibling.content_type);
-  put_sized(out, sibling.meta);
-  put_sized(out, sibling.idempotency_key);
-  put_varint(out, sibling.value.size());
+  constexpr std::size_t numbers = 10;
+  Writer writer(out, numbers * varint_size_max + sibling.content_type.size() + sibling.meta.size() +
+                         sibling.idempotency_key.size());
+  put_dot(writer, sibling.dot);
+  writer.fixed(sibling.stamp.packed);
+  if (dated) writer.varint(sibling.stamp_lead);
+  writer.varint(sibling.expires | (sibling.removed ? removed_flag : 0));
+  writer.sized(sibling.content_type);
+  writer.sized(sibling.meta);
+  writer.sized(sibling.idempotency_key);
+  writer.varint(sibling.value.size());
 }
 
 /// Behind everything else, and only where there are any: most records have none.
-void put_receipts(std::string& out, const Object& object) {
-  for (std::size_t i = 0; i < object.live.size(); ++i) {
-    const std::vector<Receipt>& receipts = object.live[i].receipts;
+void put_receipts(std::string& out, const std::vector<Sibling>& live) {
+  for (std::size_t i = 0; i < live.size(); ++i) {
+    const std::vector<Receipt>& receipts = live[i].receipts;
     if (receipts.empty()) continue;
     check(receipts.size() <= receipts_max);
-    put_varint(out, i);
-    put_varint(out, receipts.size());
+    constexpr std::size_t receipt_numbers = 6;
+    Writer writer(out, (2 + receipt_numbers * receipts.size()) * varint_size_max);
+    writer.varint(i);
+    writer.varint(receipts.size());
     for (const Receipt& receipt : receipts) {
-      put_fixed(out, receipt.key);
-      put_fixed(out, receipt.content);
-      put_fixed(out, receipt.time);
-      put_dot(out, receipt.dot);
+      writer.fixed(receipt.key);
+      writer.fixed(receipt.content);
+      writer.fixed(receipt.time);
+      put_dot(writer, receipt.dot);
     }
   }
 }
@@ -102,73 +107,95 @@ bool read_receipts(Reader& reader, Object& object) {
 }
 
 /// Reads all but the value, and its size into `value_size`.
-Sibling read_sibling(Reader& reader, StrictReader& strict, bool dated, std::size_t& value_size) {
-  Sibling sibling;
+void read_sibling(Reader& reader, StrictReader& strict, bool dated, Sibling& sibling,
+                  std::size_t& value_size) {
   sibling.dot = read_dot(strict);
   sibling.stamp.packed = reader.fixed<std::uint64_t>();
   if (dated) sibling.stamp_lead = strict.number(sibling.stamp.microseconds());
   const std::uint64_t expires = strict.number(std::numeric_limits<std::uint64_t>::max());
   sibling.expires = expires & ~removed_flag;
   sibling.removed = (expires & removed_flag) != 0;
-  sibling.content_type = strict.text(content_type_size_max);
-  sibling.meta = strict.text(meta_size_max);
-  sibling.idempotency_key = strict.text(idempotency_key_size_max);
+  const auto read_text = [&strict](std::string& into, std::size_t size_max) {
+    if (const std::string_view text = strict.text(size_max); !text.empty())
+      into = std::string(text);
+  };
+  read_text(sibling.content_type, content_type_size_max);
+  read_text(sibling.meta, meta_size_max);
+  read_text(sibling.idempotency_key, idempotency_key_size_max);
   value_size = strict.number(value_size_max);
-  return sibling;
 }
 
-/// Fills `object` from a head whose checksum was right; its values are cut from `values`.
-Status read_head(std::string_view head, SharedBytes values, bool dated, Object& object) {
+/// Fills `object` from a head whose checksum was right; its values lie in `record` from `at` on.
+Status read_head(std::string_view head, const SharedBytes& record, std::size_t at, bool dated,
+                 Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
   const std::uint64_t count = strict.number(sibling_count_max);
   for (std::uint64_t i = 0; i < count; ++i) {
     std::size_t size = 0;
-    Sibling sibling = read_sibling(reader, strict, dated, size);
+    Sibling& sibling = object.live.emplace_back();
+    read_sibling(reader, strict, dated, sibling, size);
     if (!strict.ok()) return damaged("a value's description is malformed");
-    if (!object.live.empty() && sibling.dot <= object.live.back().dot)
-      return damaged("values are out of order");
-    if (size > values.size()) return damaged("a value is truncated");
-    sibling.value = values.part(0, size);
-    values = values.part(size);
-    object.live.push_back(std::move(sibling));
+    if (i > 0 && sibling.dot <= object.live[i - 1].dot) return damaged("values are out of order");
+    if (size > record.size() - at) return damaged("a value is truncated");
+    sibling.value = record.part(at, size);
+    at += size;
   }
   if (!strict.ok()) return damaged("the number of values is malformed");
-  if (dated && !has_stamp_lead(object)) return damaged("version 3 without a stamp lead");
+  if (dated && !has_stamp_lead(object.live)) return damaged("version 3 without a stamp lead");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
   if (!read_receipts(reader, object)) return damaged("the data after the dead dots is malformed");
-  if (!values.empty()) return damaged("bytes follow the values");
+  if (at != record.size()) return damaged("bytes follow the values");
   object.rest = std::move(*rest);
   return {};
 }
 
 }  // namespace
 
-std::vector<SharedBytes> encode_record(const Object& object) {
-  check(object.live.size() <= sibling_count_max);
-  const bool dated = has_stamp_lead(object);
-  constexpr std::size_t usual_head_size = 96;
-  std::string head;
-  head.reserve(usual_head_size);
-  put_varint(head, object.live.size());
-  for (std::size_t i = 0; i < object.live.size(); ++i) {
-    check(i == 0 || object.live[i - 1].dot < object.live[i].dot);
-    put_sibling(head, object.live[i], dated);
+SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& rest) {
+  check(live.size() <= sibling_count_max);
+  const bool dated = has_stamp_lead(live);
+  // The version, the checksum and the usual single byte of the size are filled in last.
+  constexpr std::size_t checksum_at = 1, size_at = 5, front_size = 6, usual_capacity = 160;
+  std::string bytes;
+  bytes.reserve(usual_capacity);
+  bytes.append(front_size, '\0');
+  put_varint(bytes, live.size());
+  for (std::size_t i = 0; i < live.size(); ++i) {
+    check(i == 0 || live[i - 1].dot < live[i].dot);
+    put_sibling(bytes, live[i], dated);
   }
-  object.rest.encode(head);
-  put_receipts(head, object);
+  rest.encode(bytes);
+  put_receipts(bytes, live);
 
-  std::string front(1, dated ? dated_record_version : record_version);
-  put_fixed(front, checksum_of(head));
-  put_varint(front, head.size());
-  head.insert(0, front);
+  const std::string_view head = std::string_view(bytes).substr(front_size);
+  bytes.front() = dated ? dated_record_version : record_version;
+  store_fixed(bytes.data() + checksum_at, checksum_of(head));
+  std::string size;
+  put_varint(size, head.size());
+  bytes[size_at] = size.front();
+  if (size.size() > 1) bytes.insert(front_size, size, 1);
+  return SharedBytes(std::move(bytes));
+}
 
+std::vector<SharedBytes> record_pieces(SharedBytes head, const std::vector<Sibling>& live) {
   std::vector<SharedBytes> pieces;
-  pieces.reserve(1 + object.live.size());
-  pieces.emplace_back(std::move(head));
-  for (const Sibling& sibling : object.live) pieces.push_back(sibling.value);
+  pieces.reserve(1 + live.size());
+  pieces.push_back(std::move(head));
+  for (const Sibling& sibling : live) pieces.push_back(sibling.value);
   return pieces;
+}
+
+std::vector<SharedBytes> encode_record(const Object& object) {
+  return record_pieces(encode_record_head(object.live, object.rest), object.live);
+}
+
+SharedBytes head_of_record(const SharedBytes& record, const Object& object) {
+  std::size_t values = 0;
+  for (const Sibling& sibling : object.live) values += sibling.value.size();
+  check(values < record.size());
+  return record.part(0, record.size() - values);
 }
 
 std::uint64_t last_expiry(std::string_view record) {
@@ -185,9 +212,10 @@ std::uint64_t last_expiry(std::string_view record) {
   std::uint64_t last = 0;
   for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
     std::size_t size = 0;
-    const std::uint64_t expires = read_sibling(parts, strict_parts, dated, size).expires;
-    if (expires == 0 || !strict_parts.ok()) return 0;
-    last = std::max(last, expires);
+    Sibling sibling;
+    read_sibling(parts, strict_parts, dated, sibling, size);
+    if (sibling.expires == 0 || !strict_parts.ok()) return 0;
+    last = std::max(last, sibling.expires);
   }
   const Result<DotSet> rest = DotSet::decode(parts);
   return rest && rest->empty() && checksum_of(head) == checksum ? last : 0;
@@ -207,8 +235,8 @@ Result<Object> decode_record(const SharedBytes& record) {
   if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
   Object object;
-  const SharedBytes values = record.part(record.size() - reader.rest().size());
-  const Status status = read_head(head, values, dated, object);
+  const Status status =
+      read_head(head, record, record.size() - reader.rest().size(), dated, object);
   if (!status) return status.error();
   return object;
 }

@@ -34,6 +34,10 @@ bool same_content(const Sibling& a, const Sibling& b) {
 
 std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Conflicts conflicts,
                                   std::uint64_t now) {
+  if (live.size() == 1 && !has_idempotency_records(live.front())) {
+    if (live.front().removed || expired(live.front(), now)) return {};
+    return {&live.front()};
+  }
   const DotSet replaced = replaced_attempts(live, now);
   std::vector<const Sibling*> values;
   for (const Sibling& sibling : live)

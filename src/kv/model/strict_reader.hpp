@@ -3,7 +3,6 @@
 
 #include "base/coding.hpp"
 
-#include <bit>
 #include <cstdint>
 #include <string_view>
 
@@ -15,12 +14,12 @@ class StrictReader {
  public:
   explicit StrictReader(Reader& reader) : reader_(reader) {}
 
-  std::uint64_t number(std::uint64_t limit) {
+  [[gnu::always_inline]] std::uint64_t number(std::uint64_t limit) {
     const std::size_t before = reader_.rest().size();
     const std::uint64_t value = reader_.varint();
     const std::size_t used = before - reader_.rest().size();
-    const auto bits = static_cast<std::size_t>(std::bit_width(value | 1));
-    if (!reader_.ok() || used != (bits + 6) / 7 || value > limit) ok_ = false;
+    const bool padded = used > 1 && (value >> (7 * (used - 1))) == 0;
+    if (used == 0 || padded || value > limit) ok_ = false;
     return ok_ ? value : 0;
   }
 

@@ -21,7 +21,8 @@ void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected
     Duration time;
     bool behind;
   };
-  std::vector<Candidate> candidates;  // asked once: what is told of them may change meanwhile
+  // Asked once: the estimates may change meanwhile.
+  boost::container::small_vector<Candidate, NodeList::static_capacity> candidates;
   Duration quickest = worth_a_round;  // of the other nodes that are not behind
   for (const NodeId node : nodes) {
     candidates.push_back({node, expected(node), node != self && behind && behind(node)});
@@ -31,9 +32,11 @@ void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected
   // What the others have and this one has not is asked for again.
   for (Candidate& each : candidates)
     if (each.behind) each.time = 2 * std::max(each.time, quickest) + time_that_counts;
-  std::ranges::stable_sort(candidates, {}, [](const Candidate& candidate) {
+  const auto rank = [](const Candidate& candidate) {
     return std::bit_width(static_cast<std::uint64_t>(candidate.time / time_that_counts));
-  });
+  };
+  if (std::ranges::is_sorted(candidates, {}, rank)) return;
+  std::ranges::stable_sort(candidates, {}, rank);
   std::ranges::transform(candidates, nodes.begin(), &Candidate::node);
 }
 
@@ -75,20 +78,21 @@ Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketPrope
   return demands;
 }
 
-std::vector<NodeId> order_for_read(std::span<const NodeId> preference_list, NodeId self,
-                                   const Reachable& reachable, const Expected& expected,
-                                   const Behind& behind) {
-  std::vector<NodeId> order(preference_list.begin(), preference_list.end());
-  std::stable_partition(order.begin(), order.end(), [self](NodeId node) { return node == self; });
-  const auto away = std::stable_partition(
-      order.begin(), order.end(), [&](NodeId node) { return node == self || reachable(node); });
-  sort_by_time(std::span(order.begin(), away), self, expected, behind);
+NodeList order_for_read(std::span<const NodeId> preference_list, NodeId self,
+                        const Reachable& reachable, const Expected& expected,
+                        const Behind& behind) {
+  NodeList order, away;
+  if (std::ranges::find(preference_list, self) != preference_list.end()) order.push_back(self);
+  for (const NodeId node : preference_list)
+    if (node != self) (reachable(node) ? order : away).push_back(node);
+  sort_by_time(std::span(order.data(), order.size()), self, expected, behind);
+  for (const NodeId node : away) order.push_back(node);
   return order;
 }
 
-std::vector<NodeId> write_coordinators(std::span<const NodeId> preference_list, NodeId self,
-                                       const Reachable& reachable) {
-  std::vector<NodeId> candidates;
+NodeList write_coordinators(std::span<const NodeId> preference_list, NodeId self,
+                            const Reachable& reachable) {
+  NodeList candidates;
   for (const NodeId node : preference_list)
     if (node == self || reachable(node)) candidates.push_back(node);
   return candidates;

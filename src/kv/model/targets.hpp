@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "kv/model/node_list.hpp"
 #include "kv/request.hpp"
 
 #include <cstddef>
@@ -46,13 +47,13 @@ using Behind = std::function<bool(NodeId)>;
 /// The members of a preference list in the order in which to ask them: the reachable ones (self
 /// always is), those that answer quickly before those that are clearly slower or behind, and then
 /// the others. Of equals self comes first, else it is the list's order.
-std::vector<NodeId> order_for_read(std::span<const NodeId> preference_list, NodeId self,
-                                   const Reachable& reachable, const Expected& expected,
-                                   const Behind& behind = {});
+NodeList order_for_read(std::span<const NodeId> preference_list, NodeId self,
+                        const Reachable& reachable, const Expected& expected,
+                        const Behind& behind = {});
 
 /// Who may coordinate a write, best first: the reachable primaries (self always is) in the list's
 /// order. Empty: a fallback must.
-std::vector<NodeId> write_coordinators(std::span<const NodeId> preference_list, NodeId self,
-                                       const Reachable& reachable);
+NodeList write_coordinators(std::span<const NodeId> preference_list, NodeId self,
+                            const Reachable& reachable);
 
 }  // namespace ouro::kv

@@ -16,7 +16,7 @@ bool has(const std::vector<NodeId>& nodes, NodeId node) {
 
 }  // namespace
 
-WriteQuorum::WriteQuorum(std::vector<NodeId> primaries, std::size_t required, std::size_t own)
+WriteQuorum::WriteQuorum(const NodeList& primaries, std::size_t required, std::size_t own)
     : required_(required), own_(own) {
   check(required >= 1 && required <= primaries.size() && own <= required);
   check(primaries.size() <= Voters().size());

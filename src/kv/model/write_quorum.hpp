@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "kv/model/node_list.hpp"
 
 #include <bitset>
 #include <cstddef>
@@ -21,7 +22,7 @@ class WriteQuorum {
  public:
   /// `primaries`: at most 64, each once. `required` votes, `own` of them by the primaries
   /// themselves: 1 <= required <= primaries.size(), own <= required (checked).
-  WriteQuorum(std::vector<NodeId> primaries, std::size_t required, std::size_t own = 0);
+  WriteQuorum(const NodeList& primaries, std::size_t required, std::size_t own = 0);
 
   /// `primary` has it durably. Others than the primaries are ignored, and so are repetitions.
   void acknowledge(NodeId primary);

@@ -83,7 +83,7 @@ Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
   return {};
 }
 
-Status ArcGate::load_now(ArcId arc, Keys::iterator key) {
+Status ArcGate::load_now(ArcId arc, HeldKey key) {
   if (Status in = enter(arc); !in) return in;
   // A request of before that comes late must not say where the key's changes are counted.
   if (state_.parted_from(arc, key->first)) return counted_elsewhere();
@@ -96,7 +96,7 @@ Status ArcGate::load_now(ArcId arc, Keys::iterator key) {
   return {};
 }
 
-Task<Status> ArcGate::load_key(ArcId arc, Keys::iterator key, Instant deadline) {
+Task<Status> ArcGate::load_key(ArcId arc, HeldKey key, Instant deadline) {
   const Status cached = load_now(arc, key);
   if (cached || cached.error().code != ErrorCode::would_block) co_return cached;
   const std::uint64_t drops = state_.arcs[arc].drops;

@@ -20,7 +20,7 @@ namespace ouro::kv {
 
 class ArcGate {
  public:
-  using Keys = HomeState::Keys;
+  using HeldKey = HomeState::HeldKey;
 
   ArcGate(HomeState& state, HomeCommitter& committer)
       : state_(state), parts_(state.parts), committer_(committer) {}
@@ -44,9 +44,9 @@ class ArcGate {
 
   /// Loads a held key, unless it is loaded, and assigns it to `arc`. Error would_block if that
   /// needs the disk.
-  Status load_now(ArcId arc, Keys::iterator key);
+  Status load_now(ArcId arc, HeldKey key);
   /// The same, waiting for the disk until `deadline`.
-  Task<Status> load_key(ArcId arc, Keys::iterator key, Instant deadline = Instant::max());
+  Task<Status> load_key(ArcId arc, HeldKey key, Instant deadline = Instant::max());
 
  private:
   using ArcState = HomeState::ArcState;

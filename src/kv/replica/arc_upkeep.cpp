@@ -90,7 +90,7 @@ Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
     std::deque<Hold> holds;
     for (std::size_t bytes = 0; next != keys.end() && bytes < upkeep_batch_bytes; ++next) {
       holds.emplace_back(state_, *next);
-      const Keys::iterator key = holds.back().key();
+      const HeldKey key = holds.back().key();
       const Status loaded = co_await gate_.load_key(arc, key);
       if (loaded) bytes += effort(key->second.object, state_.arcs[arc].seen);
       if (!loaded && loaded.error().code == ErrorCode::corruption) state_.arcs[arc].grown = true;

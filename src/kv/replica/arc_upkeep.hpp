@@ -39,7 +39,7 @@ class ArcUpkeep {
  private:
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
-  using Keys = HomeState::Keys;
+  using HeldKey = HomeState::HeldKey;
   using Changes = HomeState::Changes;
   using Hold = HomeState::Hold;
   using UnderWay = HomeState::UnderWay;

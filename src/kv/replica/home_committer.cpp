@@ -5,7 +5,6 @@
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
-#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -63,17 +62,23 @@ Status HomeCommitter::submit(Changes changes, engine::Durability durability,
   const auto commit =
       std::make_shared<Commit>(Commit{std::move(changes), durability, std::move(done)});
   // Runs on the commit lane. The reference is moved on, so that the home loop releases the last.
-  auto acknowledged = [this, executor, held = commit](Result<engine::Sequence> result) mutable {
-    post_to(executor, [this, own = std::move(held), outcome = std::move(result)] {
-      acknowledge(*own, outcome);
-    });
+  if (!acknowledgments_) acknowledgments_.emplace(executor);
+  auto acknowledged = [this, home = *acknowledgments_,
+                       held = commit](Result<engine::Sequence> result) mutable {
+    home.post(
+        [this, own = std::move(held), outcome = std::move(result)] { acknowledge(*own, outcome); });
   };
-  Status queued = parts_.db.commit(std::move(batch), durability, std::move(acknowledged));
+  Status queued = parts_.db.enqueue(std::move(batch), durability, std::move(acknowledged));
   if (!queued) {
     if (parts_.statistics != nullptr) count_refusal(*parts_.statistics, queued.error());
     commit->changes.return_dots();
     return queued;
   }
+  if (!std::exchange(start_scheduled_, true))
+    turn_end_->call_soon([this] {
+      start_scheduled_ = false;
+      parts_.db.start_commits();
+    });
   state_.reserved = std::max(state_.reserved, reserve);
   commit->number = ++state_.commits;
   for (Changed& change : commit->changes.all()) {
@@ -164,25 +169,33 @@ Task<Status> HomeCommitter::sync(std::vector<ArcId> arcs) {
 }
 
 engine::Batch HomeCommitter::batch_of(const Changes& changes) const {
+  // The rows beside a value, and the largest value that a batch copies.
+  constexpr std::size_t usual_rows_size = 256, copied_size_max = 2048;
+  std::size_t size = 0;
+  for (const Changed& change : changes.all())
+    size += usual_rows_size + std::min(bytes_of(change.draft.object), copied_size_max);
   engine::Batch batch;
+  batch.reserve(size);
   for (const Changed& change : changes.all()) {
-    put_key(batch, change.arc, change.key, change.draft.object);
+    put_key(batch, change.arc, change.key, change.draft.object, change.draft.record_head);
     if (change.newest)
       batch.put(clocks_table, clock_key(change.arc),
-                encode_clock(change.draft.seen, state_.arcs.at(change.arc).parted));
+                encode_clock(change.draft.seen, state_.arcs[change.arc].parted));
     for (const Dot& dot : change.draft.learned)
       batch.put(changes_table, change_key(change.arc, dot), change.key->first);
   }
   return batch;
 }
 
-void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, const Keys::iterator& key,
-                            const Object& object) const {
+void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, HeldKey key, const Object& object,
+                            const SharedBytes& record_head) const {
   put_name(batch, key->first, key->second.object, object);
   if (object.empty()) {
     batch.remove(data_table, key->first);
   } else {
-    batch.put(data_table, key->first, encode_record(object));
+    batch.put(
+        data_table, key->first,
+        record_head.empty() ? encode_record(object) : record_pieces(record_head, object.live));
     const std::string place = key->second.object.empty() ? place_row(key->first) : std::string();
     if (!place.empty() && !places_.contains(place))
       batch.put(clocks_table, place, std::string_view());

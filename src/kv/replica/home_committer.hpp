@@ -5,9 +5,12 @@
 #include "engine/db.hpp"
 #include "kv/replica/home_state.hpp"
 #include "kv/storage/known_places.hpp"
+#include "runtime/mailbox.hpp"
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <vector>
 
 namespace ouro::kv {
@@ -18,12 +21,13 @@ class HomeCommitter {
  public:
   using Changes = HomeState::Changes;
 
-  explicit HomeCommitter(HomeState& state) : state_(state), parts_(state.parts) {}
+  explicit HomeCommitter(HomeState& state)
+      : state_(state), parts_(state.parts), turn_end_(parts_.clock.make_timer()) {}
 
   /// Queues `changes`, which were decided without suspending since, and installs them. `done` is
   /// called on `executor`, the home loop; an error there leaves the outcome unknown. If this
   /// returns an error, nothing was queued and `done` is not called. The keys must be held until
-  /// then.
+  /// then. The batches of one turn of the loop share a write and a sync.
   Status submit(Changes changes, engine::Durability durability,
                 const asio::any_io_executor& executor, UniqueFunction<void(Status)> done);
   /// submit(), and waits for it.
@@ -39,8 +43,8 @@ class HomeCommitter {
   Task<Status> sync(std::vector<ArcId> arcs);
 
   /// Adds the rows that change a held key to `object`.
-  void put_key(engine::Batch& batch, ArcId arc, const HomeState::Keys::iterator& key,
-               const Object& object) const;
+  void put_key(engine::Batch& batch, ArcId arc, HomeState::HeldKey key, const Object& object,
+               const SharedBytes& record_head = {}) const;
   /// Every stretch in which a bucket gets a key is noted again (kv/storage/bucket_places.hpp): rows
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }
@@ -48,7 +52,7 @@ class HomeCommitter {
  private:
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
-  using Keys = HomeState::Keys;
+  using HeldKey = HomeState::HeldKey;
   using Draft = HomeState::Draft;
   using Changed = HomeState::Changed;
   struct Commit;
@@ -62,6 +66,9 @@ class HomeCommitter {
   HomeState& state_;
   const HomeParts& parts_;
   KnownPlaces places_;  // where buckets have keys on this disk
+  std::unique_ptr<Timer> turn_end_;
+  bool start_scheduled_ = false;
+  std::optional<Mailbox> acknowledgments_;  // from the commit lane
 };
 
 }  // namespace ouro::kv

@@ -10,6 +10,7 @@
 #include "kv/model/passed.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/replica/arc_table.hpp"
 #include "kv/replica/fence.hpp"
 #include "kv/replica/home_map.hpp"
 #include "kv/replica/repaired_keys.hpp"
@@ -19,11 +20,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -93,7 +94,9 @@ struct HomeState {
     std::size_t pending = 0;      ///< Changes queued and not yet durable.
     std::vector<Dot> on_its_way;  ///< What the clock learns by them.
   };
-  using Keys = std::map<std::string, KeyState>;
+  using Keys = std::unordered_map<std::string, KeyState>;
+  /// Valid while a Hold of the key lives.
+  using HeldKey = Keys::value_type*;
   struct Draft;
   struct Changed;
   class Changes;
@@ -147,7 +150,7 @@ struct HomeState {
   const HomeParts parts;
   HybridClock stamps;
   Stamp reserved;  ///< On the disk: a later run begins behind it, whatever its wall clock says.
-  std::map<ArcId, ArcState> arcs;
+  ArcTable<ArcState> arcs;
   unsigned bits = 0;           ///< The ring has 2^bits arcs, as far as this loop has heard.
   bool uncut = false;          ///< Some arcs are coarser still: the engine did not take them in.
   std::uint64_t partings = 0;  ///< Grows when a bucket takes its part of a clock with it.
@@ -176,12 +179,13 @@ struct HomeState::Draft {
   DotSet seen;
   std::vector<Dot> learned;
   std::optional<Dot> minted{};  ///< The one of `learned` that was made for this change.
+  SharedBytes record_head{};    ///< Of `object`, if it was encoded before.
 };
 
 /// A change of one key as a part of a batch.
 struct HomeState::Changed {
   ArcId arc;
-  Keys::iterator key;
+  HeldKey key;
   Draft draft;
   bool newest = true;      ///< No later change of the batch has a clock of the same arc.
   std::uint64_t life = 0;  ///< ArcState::lives when it was queued.
@@ -199,7 +203,7 @@ class HomeState::Changes {
     return last > 0 ? all_[last - 1].draft.seen : home_->arcs[arc].seen;
   }
   /// `draft.seen` goes on from seen().
-  void add(ArcId arc, Keys::iterator key, Draft draft) {
+  void add(ArcId arc, HeldKey key, Draft draft) {
     if (const std::size_t last = behind_last(arc); last > 0) {
       all_[last - 1].newest = false;
       all_[last - 1].draft.seen = DotSet();  // nobody asks for it any more, and it may be large
@@ -207,7 +211,7 @@ class HomeState::Changes {
     all_.push_back({arc, key, std::move(draft)});
   }
   /// A change that leaves the clock as it is. All of an arc share one copy of that.
-  void add(ArcId arc, Keys::iterator key, Object object) {
+  void add(ArcId arc, HeldKey key, Object object) {
     const std::size_t last = behind_last(arc);
     Draft draft{std::move(object), {}, {}};
     draft.seen = last > 0 ? std::move(all_[last - 1].draft.seen) : home_->arcs[arc].seen;
@@ -247,19 +251,19 @@ class HomeState::Changes {
 class HomeState::Hold {
  public:
   Hold(HomeState& home, std::string key)
-      : home_(home), key_(home.keys.try_emplace(std::move(key)).first) {
+      : home_(home), key_(&*home.keys.try_emplace(std::move(key)).first) {
     ++key_->second.users;
   }
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
   ~Hold() {
-    if (--key_->second.users == 0) home_.keys.erase(key_);
+    if (--key_->second.users == 0) home_.keys.erase(home_.keys.find(key_->first));
   }
-  Keys::iterator key() const { return key_; }
+  HeldKey key() const { return key_; }
 
  private:
   HomeState& home_;
-  Keys::iterator key_;
+  HeldKey key_;
 };
 
 /// Counts a request among those under way, which are bounded. The keys of streams are not: a chunk

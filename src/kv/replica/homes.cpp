@@ -1,7 +1,9 @@
 #include "kv/replica/homes.hpp"
 #include "kv/flow/value_throttle.hpp"
+#include "runtime/post.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <span>
 
 namespace ouro::kv {
@@ -36,11 +38,19 @@ Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write)
   co_return co_await std::move(write);
 }
 
+bool is_throttled(const Homes::Home& home, const WriteDemand& demand) {
+  return home.throttle != nullptr && home.throttle->applies_to(demand.bytes, demand.largest);
+}
+
 template <class T>
 Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
-  if (home.throttle == nullptr || !home.throttle->applies_to(demand.bytes, demand.largest))
-    return write;
+  if (!is_throttled(home, demand)) return write;
   return write_when_admitted(home, demand, std::move(write));
+}
+
+Task<void> report_frames(Task<std::vector<FrameResult>> applying, FramesHandler done) {
+  std::vector<FrameResult> results = co_await std::move(applying);
+  done(std::move(results));
 }
 
 }  // namespace
@@ -52,11 +62,35 @@ Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
       arc, throttled(home(arc), demand, home(arc).store->writer().coordinate(std::move(write))));
 }
 
-Task<void> Homes::coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress) {
+void Homes::start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& work,
+                         ProgressHandler progress) {
   const ArcId arc = writes.front().arc;
   const WriteDemand demand{std::span<const LocalWrite>(writes)};
-  auto task = home(arc).store->writer().coordinate_all(std::move(writes), std::move(progress));
-  return at_home(arc, throttled(home(arc), demand, std::move(task)));
+  KeyWriter& writer = home(arc).store->writer();
+  const asio::any_io_executor caller = home(here_).loop->executor();
+  if (loop_of(arc) == here_ && !is_throttled(home(arc), demand))
+    return writer.start_writes(std::move(writes), caller, std::move(progress), [held = work] {});
+  // The home loop may release the last reference to `progress`, after its last call.
+  auto relay = [caller, shared = std::make_shared<ProgressHandler>(std::move(progress))](
+                   std::vector<WriteProgress> reports) {
+    post_to(caller,
+            [shared, heard = std::move(reports)]() mutable { (*shared)(std::move(heard)); });
+  };
+  auto task = writer.coordinate_all(std::move(writes), std::move(relay));
+  work.spawn(at_home(arc, throttled(home(arc), demand, std::move(task))));
+}
+
+void Homes::start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
+                         const Nursery::Ticket& work, FramesHandler done) {
+  const ArcId arc = frames.front().arc;
+  const WriteDemand demand{std::span<const AddressedFrame>(frames)};
+  if (loop_of(arc) != here_ || is_throttled(home(arc), demand))
+    return work.spawn(report_frames(apply_all(std::move(frames), durability), std::move(done)));
+  home(arc).store->writer().start_frames(
+      std::move(frames), durability, home(here_).loop->executor(),
+      [held = work, done = std::move(done)](std::vector<FrameResult> results) mutable {
+        done(std::move(results));
+      });
 }
 
 Task<std::vector<FrameResult>> Homes::apply_all(std::vector<AddressedFrame> frames,

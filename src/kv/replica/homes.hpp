@@ -4,6 +4,7 @@
 #include "kv/replica/home_map.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/replica/lag.hpp"
+#include "runtime/nursery.hpp"
 #include "runtime/reply.hpp"
 #include "runtime/world.hpp"
 
@@ -35,11 +36,17 @@ class Homes {
   // The operations of KeyWriter and the other parts of a HomeStore, on their home loop.
   Task<Result<Coordinated>> coordinate(LocalWrite write);
   Task<Status> apply(AddressedFrame told, engine::Durability durability = engine::Durability::disk);
-  // Of arcs that have one home, the same loop_of() each. At least one. `progress` is called there.
-  Task<void> coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress);
+  // Of arcs that have one home, the same loop_of() each. At least one. The handlers are called on
+  // the caller's loop, perhaps before the call returns; `work` counts for all that is under way.
+  // Without a hop or throttling, no coroutine is involved.
+  void start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& work,
+                    ProgressHandler progress);
+  void start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
+                    const Nursery::Ticket& work, FramesHandler done);
   Task<std::vector<FrameResult>> apply_all(std::vector<AddressedFrame> frames,
                                            engine::Durability durability);
   Task<Status> sync(std::vector<ArcId> arcs);
+  std::size_t here() const { return here_; }
   std::size_t loop_of(ArcId arc) const { return map_.loop_of(arc); }
   /// Lag::behind(). False where there is no anti-entropy.
   bool behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const;

@@ -47,7 +47,6 @@ struct KeyWriter::Member {
   bool repairs = false;    ///< A frame: it brings what this replica had missed.
 };
 
-/// Lives in the coroutine that waits for it.
 class KeyWriter::Group {
  public:
   explicit Group(std::size_t size) : members(size), open(size) {}
@@ -60,7 +59,10 @@ class KeyWriter::Group {
   virtual void queued(std::span<const std::size_t> /*indexes*/) {}
   /// Their status is final.
   virtual void ended(std::span<const std::size_t> indexes) = 0;
+  /// All have ended.
+  virtual void completed() = 0;
 
+  std::optional<UnderWay> counted;
   std::vector<Member> members;
   std::size_t open;  ///< Members that have not ended.
   asio::any_io_executor executor;
@@ -72,11 +74,13 @@ class KeyWriter::Group {
 
 class KeyWriter::WriteGroup final : public Group {
  public:
-  WriteGroup(KeyWriter& writer, std::vector<LocalWrite> writes, ProgressHandler progress)
+  WriteGroup(KeyWriter& writer, std::vector<LocalWrite> writes, ProgressHandler progress,
+             UniqueFunction<void()> done)
       : Group(writes.size()),
         writer_(writer),
         writes_(std::move(writes)),
         progress_(std::move(progress)),
+        done_(std::move(done)),
         results_(writes_.size()) {
     for (std::size_t i = 0; i < writes_.size(); ++i) {
       LocalWrite& write = writes_[i];
@@ -129,17 +133,27 @@ class KeyWriter::WriteGroup final : public Group {
     progress_(std::move(reports));
   }
 
+  void completed() override {
+    if (done_) done_();
+  }
+
  private:
   KeyWriter& writer_;
   std::vector<LocalWrite> writes_;
   ProgressHandler progress_;
+  UniqueFunction<void()> done_;
   std::vector<std::optional<Coordinated>> results_;  // until they are reported
 };
 
 class KeyWriter::FrameGroup final : public Group {
  public:
-  FrameGroup(KeyWriter& writer, std::vector<AddressedFrame> frames, engine::Durability durability)
-      : Group(frames.size()), results(frames.size()), writer_(writer), frames_(std::move(frames)) {
+  FrameGroup(KeyWriter& writer, std::vector<AddressedFrame> frames, engine::Durability durability,
+             FramesHandler done)
+      : Group(frames.size()),
+        writer_(writer),
+        frames_(std::move(frames)),
+        results_(frames_.size()),
+        done_(std::move(done)) {
     for (std::size_t i = 0; i < frames_.size(); ++i) {
       Member& member = members[i];
       member.arc = frames_[i].arc;
@@ -155,9 +169,8 @@ class KeyWriter::FrameGroup final : public Group {
     Member& member = members[index];
     const AddressedFrame& told = frames_[index];
     const auto key = member.hold->key();
-    results[index].context = writer_.rules_.check_frame(told, key);
-    Result<bool> changed =
-        writer_.rules_.merge_frame(told.arc, key, told.frame, member.durability, changes);
+    results_[index].context = writer_.rules_.check_frame(told, key);
+    Result<bool> changed = writer_.rules_.merge_frame(told, key, member.durability, changes);
     if (!changed || !*changed) return changed;
     member.repairs = repairs(told, key->second.object, changes.all().back().draft.object);
     return true;
@@ -169,17 +182,17 @@ class KeyWriter::FrameGroup final : public Group {
         writer_.state_.repaired.note(members[i].hold->key()->first, writer_.parts_.clock.wall());
   }
 
-  std::vector<FrameResult> results;  ///< Without their statuses, which the members have.
+  void completed() override {
+    for (std::size_t i = 0; i < members.size(); ++i)
+      results_[i].status = std::move(members[i].status);
+    done_(std::move(results_));
+  }
 
  private:
   KeyWriter& writer_;
   std::vector<AddressedFrame> frames_;
-};
-
-/// Held by everything that works for a group. `done` owns the coroutine in which the group lives.
-struct KeyWriter::Run {
-  Group& group;
-  std::shared_ptr<Reply<bool>> done;
+  std::vector<FrameResult> results_;  // without their statuses, which the members have
+  FramesHandler done_;
 };
 
 /// Where a batch ends.
@@ -188,9 +201,20 @@ struct KeyWriter::Cut {
   bool full = false;  ///< Because of batch_bytes_max.
 };
 
+void KeyWriter::start_writes(std::vector<LocalWrite> writes, const asio::any_io_executor& executor,
+                             ProgressHandler progress, UniqueFunction<void()> done) {
+  start(
+      std::make_shared<WriteGroup>(*this, std::move(writes), std::move(progress), std::move(done)),
+      executor);
+}
+
 Task<void> KeyWriter::coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress) {
-  WriteGroup group(*this, std::move(writes), std::move(progress));
-  co_await process(group);
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  auto waiting = await_reply<bool>([&](Reply<bool> reply) {
+    start_writes(std::move(writes), executor, std::move(progress),
+                 [done = std::move(reply)]() mutable { done(true); });
+  });
+  co_await std::move(waiting);
 }
 
 Task<Result<Coordinated>> KeyWriter::coordinate(LocalWrite write) {
@@ -206,13 +230,20 @@ Task<Result<Coordinated>> KeyWriter::coordinate(LocalWrite write) {
   co_return result;
 }
 
+void KeyWriter::start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
+                             const asio::any_io_executor& executor, FramesHandler done) {
+  start(std::make_shared<FrameGroup>(*this, std::move(frames), durability, std::move(done)),
+        executor);
+}
+
 Task<std::vector<FrameResult>> KeyWriter::apply_all(std::vector<AddressedFrame> frames,
                                                     engine::Durability durability) {
-  FrameGroup group(*this, std::move(frames), durability);
-  co_await process(group);
-  for (std::size_t i = 0; i < group.members.size(); ++i)
-    group.results[i].status = std::move(group.members[i].status);
-  co_return std::move(group.results);
+  using Results = std::vector<FrameResult>;
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  auto waiting = await_reply<Results>([&](Reply<Results> reply) {
+    start_frames(std::move(frames), durability, executor, std::move(reply));
+  });
+  co_return co_await std::move(waiting);
 }
 
 Task<Status> KeyWriter::apply(AddressedFrame told, engine::Durability durability) {
@@ -222,23 +253,19 @@ Task<Status> KeyWriter::apply(AddressedFrame told, engine::Durability durability
   co_return results.front().status;
 }
 
-Task<void> KeyWriter::process(Group& group) {
-  const std::size_t size = group.members.size();
-  if (size == 0) co_return;
+void KeyWriter::start(const Run& run, const asio::any_io_executor& executor) {
+  const std::size_t size = run->members.size();
+  if (size == 0) return run->completed();
   if (state_.under_way + size > HomeState::under_way_max) {
     for (std::size_t i = 0; i < size; ++i) {
-      group.members[i].status = state_.too_busy();
-      group.ended(std::span(&i, 1));
+      run->members[i].status = state_.too_busy();
+      finish(run, std::span(&i, 1));
     }
-    co_return;
+    return;
   }
-  const UnderWay counted(state_, size);
-  group.executor = co_await asio::this_coro::executor;
-  auto start = [this, &group, size](Reply<bool> reply) {
-    advance({group, std::make_shared<Reply<bool>>(std::move(reply))}, 0, size);
-  };
-  auto waiting = await_reply<bool>(start);
-  co_await std::move(waiting);
+  run->counted.emplace(state_, size);
+  run->executor = executor;
+  advance(run, 0, size);
 }
 
 /// Queues the members from `begin` to `end`, in as few batches as possible.
@@ -246,7 +273,7 @@ void KeyWriter::advance(const Run& run, std::size_t begin, std::size_t end) {
   while (begin < end) {
     const std::uint64_t partings = state_.partings;
     const unsigned bits = state_.bits;
-    const Cut cut = admit(run.group, begin, end);
+    const Cut cut = admit(*run, begin, end);
     // Admitting one member has cut or parted arcs, which may include those of earlier members.
     if (state_.partings != partings || state_.bits != bits) continue;
     if (commit(run, begin, cut, end) && cut.full) return;
@@ -285,7 +312,7 @@ Status KeyWriter::admit(Group& group, Member& member, Instant now) {
 /// Decides and queues the batch from `begin` to `cut`. Returns whether anything was queued. If the
 /// batch is full, its completion then continues with the members up to `end`.
 bool KeyWriter::commit(const Run& run, std::size_t begin, Cut cut, std::size_t end) {
-  Group& group = run.group;
+  Group& group = *run;
   Changes changes(state_);
   changes.reserve(cut.end - begin);
   auto durability = engine::Durability::memory;
@@ -303,7 +330,7 @@ bool KeyWriter::commit(const Run& run, std::size_t begin, Cut cut, std::size_t e
     if (changes_key && *changes_key) durability = std::max(durability, member.durability);
   }
   auto done = [this, run, changed, next = cut.full ? cut.end : end, end](const Status& status) {
-    for (const std::size_t i : changed) run.group.members[i].status = status;
+    for (const std::size_t i : changed) run->members[i].status = status;
     finish(run, changed);
     advance(run, next, end);
   };
@@ -332,7 +359,7 @@ bool KeyWriter::commit(const Run& run, std::size_t begin, Cut cut, std::size_t e
 
 /// Reads the member's key from the disk and queues it; then those that wait for their turn.
 Task<void> KeyWriter::load(Run run, std::size_t index) {
-  Group& group = run.group;
+  Group& group = *run;
   while (true) {
     Member& member = group.members[index];
     const Status loaded = co_await gate_.load_key(member.arc, member.hold->key(), member.deadline);
@@ -350,10 +377,12 @@ Task<void> KeyWriter::load(Run run, std::size_t index) {
 
 void KeyWriter::finish(const Run& run, std::span<const std::size_t> ended) {
   if (ended.empty()) return;
-  run.group.ended(ended);
-  for (const std::size_t i : ended) run.group.members[i].hold.reset();
-  run.group.open -= ended.size();
-  if (run.group.open == 0) (*run.done)(true);
+  run->ended(ended);
+  for (const std::size_t i : ended) run->members[i].hold.reset();
+  run->open -= ended.size();
+  if (run->open > 0) return;
+  run->counted.reset();
+  run->completed();
 }
 
 Task<Status> KeyWriter::expire(ArcId arc_id, std::string data_key, WallTime now) {

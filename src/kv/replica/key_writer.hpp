@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -38,14 +39,21 @@ class KeyWriter {
   /// corruption (the key cannot be read here), unreachable (this run may not mint dots yet, or its
   /// stamps are far ahead of its clock and the write goes by time).
   ///
-  /// `progress` is called on this loop, and must not call back into the store.
+  /// `progress` is called on `executor`, which is this loop, perhaps before this returns. It must
+  /// not call back into the store. `done`, if given, is called after the last report.
+  void start_writes(std::vector<LocalWrite> writes, const asio::any_io_executor& executor,
+                    ProgressHandler progress, UniqueFunction<void()> done = {});
+  /// start_writes(), and waits for it.
   Task<void> coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress);
   /// A group of one.
   Task<Result<Coordinated>> coordinate(LocalWrite write);
 
   /// R6: merges a frame from another replica. Success: its effect is here, and as durable as
   /// `durability` says. Where nothing happened: error stale_epoch if the fence of the arc is past
-  /// the frame's epoch, timeout if its turn came too late.
+  /// the frame's epoch, timeout if its turn came too late. `done` is called like `progress` above.
+  void start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
+                    const asio::any_io_executor& executor, FramesHandler done);
+  /// start_frames(), and waits for it.
   Task<std::vector<FrameResult>> apply_all(std::vector<AddressedFrame> frames,
                                            engine::Durability durability);
   /// A group of one.
@@ -65,10 +73,10 @@ class KeyWriter {
   class Group;
   class WriteGroup;
   class FrameGroup;
-  struct Run;
+  using Run = std::shared_ptr<Group>;  // held by everything that works for the group
   struct Cut;
 
-  Task<void> process(Group& group);
+  void start(const Run& run, const asio::any_io_executor& executor);
   void advance(const Run& run, std::size_t begin, std::size_t end);
   Cut admit(Group& group, std::size_t begin, std::size_t end);
   Status admit(Group& group, Member& member, Instant now);

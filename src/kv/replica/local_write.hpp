@@ -35,8 +35,9 @@ struct Coordinated {
   Frame frame;     ///< For the other replicas (R5).
   DotSet context;  ///< For the client (R8).
   Dot dot;
-  bool existed = false;      ///< A reader would have been shown a value before.
-  std::size_t siblings = 0;  ///< Values that a reader is shown after it.
+  bool existed = false;       ///< A reader would have been shown a value before.
+  std::size_t siblings = 0;   ///< Values that a reader is shown after it.
+  SharedBytes record_head{};  ///< As AddressedFrame::record_head.
 };
 
 /// A client's write as its coordinator carries it out: a value, or none to delete. A delete that
@@ -75,6 +76,9 @@ struct AddressedFrame {
   bool late = false;  ///< It was kept as a hint: what it changes is repaired.
   /// The frame announces this write, which has no context and must replace all earlier ones.
   std::optional<Dot> unconditional{};
+  /// encode_record_head() of `frame.live` without a rest, or empty. If the merge leaves exactly
+  /// these values, it is stored as it came.
+  SharedBytes record_head{};
 };
 
 /// What became of a frame.
@@ -94,5 +98,7 @@ struct WriteProgress {
   bool announced = false;                    ///< This is the second of two reports.
 };
 using ProgressHandler = UniqueFunction<void(std::vector<WriteProgress>)>;
+/// Gets the results of a group of frames, in their order.
+using FramesHandler = UniqueFunction<void(std::vector<FrameResult>)>;
 
 }  // namespace ouro::kv

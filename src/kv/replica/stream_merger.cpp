@@ -38,7 +38,7 @@ const Frame* frame_for(const std::vector<KeyFrame>& frames, std::string_view key
 struct StreamMerger::PartDraft {
   DotSet seen;
   Passed passed;
-  std::vector<std::pair<Keys::iterator, Object>> changed;
+  std::vector<std::pair<HeldKey, Object>> changed;
   std::vector<std::pair<Dot, std::string_view>> learned;
   std::vector<std::string_view> unverified;  ///< See kv/repair/key_verifier.hpp.
 };
@@ -148,7 +148,7 @@ Result<StreamMerger::PartDraft> StreamMerger::merge_frames(ArcState& arc, const 
   PartDraft draft{arc.seen, arc.passed, {}, {}, {}};
   const DotSet clock = part.passed ? part.passed->clock : DotSet();
   for (const auto& [name, hold] : holds) {
-    const Keys::iterator key = hold->key();
+    const HeldKey key = hold->key();
     const Frame* told = frame_for(part.frames, name);
     Frame frame = told != nullptr ? *told : Frame();
     frame.context.add(clock);

@@ -80,7 +80,7 @@ class StreamMerger {
  private:
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
-  using Keys = HomeState::Keys;
+  using HeldKey = HomeState::HeldKey;
   using Hold = HomeState::Hold;
   struct PartDraft;
   using Holds = std::map<std::string_view, std::unique_ptr<Hold>>;

@@ -108,6 +108,16 @@ std::optional<WallTime> kept_expiry(const Object& object, const LocalWrite& writ
   return latest;
 }
 
+/// Whether a merge has left the frame's own copies of all its values, and nothing else.
+bool is_taken_over(const Object& before, const Object& after, const Frame& frame) {
+  const auto was_here = [&before](const Sibling& value) {
+    return std::ranges::binary_search(before.live, value.dot, {}, &Sibling::dot);
+  };
+  return after.rest.empty() &&
+         std::ranges::equal(after.live, frame.live, {}, &Sibling::dot, &Sibling::dot) &&
+         std::ranges::none_of(after.live, was_here);
+}
+
 Error stamps_ahead() {
   return {ErrorCode::unreachable,
           "this node issued timestamps far ahead of its clock: another replica must coordinate"};
@@ -128,7 +138,7 @@ Status WriteRules::begin(LocalWrite& write) const {
   return {};
 }
 
-Result<Coordinated> WriteRules::write_key(LocalWrite& write, Keys::iterator key, Changes& changes) {
+Result<Coordinated> WriteRules::write_key(LocalWrite& write, HeldKey key, Changes& changes) {
   if (const Status begun = begin(write); !begun) return begun.error();
   const TimeSpan& time = *write.time;
   // Stamps from a clock that was ahead would lead for as long as its error was large.
@@ -200,6 +210,10 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   }
   result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
+  if (!result.frame.live.empty()) {
+    result.record_head = encode_record_head(result.frame.live, {});
+    if (draft.object.rest.empty()) draft.record_head = result.record_head;
+  }
   return result;
 }
 
@@ -267,7 +281,7 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
   if (lost) parts_.statistics->lww_discarded.add();
 }
 
-DotSet WriteRules::check_frame(const AddressedFrame& told, Keys::iterator key) {
+DotSet WriteRules::check_frame(const AddressedFrame& told, HeldKey key) {
   if (!told.unconditional) return {};
   const Dot& write = *told.unconditional;
   const KeyState& state = key->second;
@@ -285,8 +299,10 @@ DotSet WriteRules::check_frame(const AddressedFrame& told, Keys::iterator key) {
   return context;
 }
 
-Result<bool> WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Frame& frame,
+Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
                                      engine::Durability durability, Changes& changes) {
+  const ArcId arc_id = told.arc;
+  const Frame& frame = told.frame;
   // A stamp far ahead of this clock is merged like any other; it only does not pull this clock
   // along.
   for (const Sibling& sibling : frame.live)
@@ -311,6 +327,8 @@ Result<bool> WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Fra
   if (!merged.object_changed && draft.learned.empty() && state.pending == 0 && kept &&
       arc.parts == 0)
     return false;
+  if (!draft.minted && is_taken_over(state.object, draft.object, frame))
+    draft.record_head = told.record_head;
   changes.add(arc_id, key, std::move(draft));
   return true;
 }

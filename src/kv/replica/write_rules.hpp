@@ -13,21 +13,21 @@ namespace ouro::kv {
 class WriteRules {
  public:
   using Changes = HomeState::Changes;
-  using Keys = HomeState::Keys;
+  using HeldKey = HomeState::HeldKey;
 
   explicit WriteRules(HomeState& state) : state_(state), parts_(state.parts) {}
 
   /// Adds the effect of `write` to `changes`, and takes its value. For errors see
   /// KeyWriter::coordinate_all().
-  Result<Coordinated> write_key(LocalWrite& write, Keys::iterator key, Changes& changes);
+  Result<Coordinated> write_key(LocalWrite& write, HeldKey key, Changes& changes);
   /// The same for LocalWrite::elsewhere, which changes nothing here.
   Result<Coordinated> coordinate_elsewhere(LocalWrite& write);
   /// Merges the frame over the newest state. False: nothing is new, and what is known is durable.
   /// Error busy: see HomeState::reconcile_retries().
-  Result<bool> merge_frame(ArcId arc, Keys::iterator key, const Frame& frame,
-                           engine::Durability durability, Changes& changes);
+  Result<bool> merge_frame(const AddressedFrame& told, HeldKey key, engine::Durability durability,
+                           Changes& changes);
   /// FrameResult::context for a frame that is about to be merged. It is durable once the frame is.
-  DotSet check_frame(const AddressedFrame& told, Keys::iterator key);
+  DotSet check_frame(const AddressedFrame& told, HeldKey key);
 
  private:
   using ArcState = HomeState::ArcState;

@@ -87,15 +87,16 @@ Result<LocalReader::Rows> LocalReader::shared_rows(ArcId arc, const std::string&
 Result<LocalReader::Rows> LocalReader::own_rows(ArcId arc, const std::string& data_key,
                                                 ReadMode mode) {
   const std::string clock = clock_key(arc);
-  const std::string stream = stream_key(arc);
+  std::string stream;
   std::array<engine::Lookup, 3> lookups{
-      {{data_table, data_key, {}}, {clocks_table, clock, {}}, {clocks_table, stream, {}}}};
+      {{data_table, data_key, {}}, {clocks_table, clock, {}}, {clocks_table, {}, {}}}};
   engine::ReadOptions options;
   options.mode = mode;
   // Looked for only where there may be one; asked again if the first of all appeared meanwhile.
   std::size_t count = 0;
   while (count < (stream_rows_.load() > 0 ? std::size_t{3} : std::size_t{2})) {
     count = stream_rows_.load() > 0 ? 3 : 2;
+    if (count == 3) lookups[2].key = stream = stream_key(arc);
     const Status found = db_.get(std::span(lookups).first(count), options);
     if (!found) return found.error();
   }

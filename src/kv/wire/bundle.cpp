@@ -5,57 +5,65 @@
 #include "kv/model/strict_reader.hpp"
 #include "kv/wire/wire.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 namespace ouro::kv {
-namespace {
 
-Message empty_bundle(BundleKind kind, std::size_t count) {
+Packer::Packer(BundleKind kind, std::size_t count) : missing_(count), bundled_(true) {
   check(count <= bundle_size_max);
-  Message message;
-  message.kind = static_cast<std::uint16_t>(kind);
-  put_varint(message.meta, count);
-  return message;
+  packed_.kind = static_cast<std::uint16_t>(kind);
+  put_varint(packed_.meta, count);
 }
 
-void append_part(Message& message, const Message& part) {
-  put_fixed(message.meta, part.kind);
-  put_sized(message.meta, part.meta);
-  put_varint(message.meta, part.attachment_size());
-  message.attachment.insert(message.attachment.end(), part.attachment.begin(),
-                            part.attachment.end());
+Packer Packer::of_replies(const MessageView& request, std::size_t count) {
+  return is_bundle(request) ? Packer(BundleKind::answers, count) : Packer();
 }
 
-}  // namespace
-
-Message bundle(BundleKind kind, const std::vector<Message>& parts) {
-  Message message = empty_bundle(kind, parts.size());
-  for (const Message& part : parts) append_part(message, part);
-  return message;
-}
-
-RequestPacker::RequestPacker(Message first, std::size_t count) {
-  if (count == 1) {
-    packed_ = std::move(first);
-    return;
+void Packer::add(const Message& message) {
+  check(missing_ > 0);
+  if (!bundled_) return add(Message(message));
+  constexpr std::size_t framing_max = 2 + 2 * varint_size_max;
+  const std::size_t size = framing_max + message.meta.size();
+  if (packed_.meta.size() <= varint_size_max && packed_.attachment.empty()) {
+    // The parts are much alike, unless the first is exceptionally large.
+    constexpr std::size_t usual_size_max = 256;
+    packed_.meta.reserve(missing_ * std::min(size, usual_size_max) + size);
+    packed_.attachment.reserve(missing_ * std::min<std::size_t>(message.attachment.size(), 2));
   }
-  packed_ = empty_bundle(BundleKind::together, count);
-  packed_.attachment.reserve(count * first.attachment.size());
-  add(first);
+  --missing_;
+  Writer writer(packed_.meta, size);
+  writer.fixed(message.kind);
+  writer.sized(message.meta);
+  writer.varint(message.attachment_size());
+  for (const SharedBytes& piece : message.attachment) packed_.attachment.push_back(piece);
 }
 
-void RequestPacker::add(const Message& request) { append_part(packed_, request); }
+void Packer::add(Message&& message) {
+  if (bundled_) return add(std::as_const(message));
+  check(missing_-- == 1);
+  packed_ = std::move(message);
+}
 
-Result<std::vector<Message>> unpack_replies(Message reply, std::size_t count) {
-  if (count == 1) {
-    std::vector<Message> one;
-    one.push_back(std::move(reply));
-    return one;
+Message Packer::take() {
+  check(missing_ == 0);
+  return std::move(packed_);
+}
+
+bool is_bundle(const MessageView& message) {
+  const auto kind = static_cast<BundleKind>(message.kind);
+  return kind == BundleKind::together || kind == BundleKind::fetches;
+}
+
+Result<std::vector<MessageView>> unpack_replies(const MessageView& reply, std::size_t count) {
+  if (count == 1) return std::vector<MessageView>{reply};
+  if (reply.kind == static_cast<std::uint16_t>(MessageKind::refused)) {
+    MessageView none;
+    none.kind = static_cast<std::uint16_t>(BundleKind::left_out);
+    return std::vector<MessageView>(count, none);
   }
-  if (reply.kind == static_cast<std::uint16_t>(MessageKind::refused))
-    return std::vector<Message>(count, left_out());
-  Result<std::vector<Message>> parts = unbundle(BundleKind::answers, reply);
+  Result<std::vector<MessageView>> parts = unbundle(BundleKind::answers, reply);
   if (parts && parts->size() != count)
     return Error{ErrorCode::corruption, "a peer sent " + std::to_string(parts->size()) +
                                             " replies to " + std::to_string(count) + " requests"};
@@ -68,24 +76,25 @@ Message left_out() {
   return message;
 }
 
-bool is_left_out(const Message& answer) {
+bool is_left_out(const MessageView& answer) {
   return answer.kind == static_cast<std::uint16_t>(BundleKind::left_out);
 }
 
-Result<std::vector<Message>> unbundle(BundleKind kind, const Message& message) {
+Result<std::vector<MessageView>> unbundle(BundleKind kind, const MessageView& message) {
   Reader reader(message.meta);
   StrictReader strict(reader);
-  SharedBytes attached = message.attachment.empty() ? SharedBytes() : message.attachment.front();
-  std::vector<Message> parts(strict.number(bundle_size_max));
-  for (Message& part : parts) {
+  std::size_t attached = 0;
+  std::vector<MessageView> parts(strict.number(bundle_size_max));
+  for (MessageView& part : parts) {
     part.kind = reader.fixed<std::uint16_t>();
     part.meta = strict.text(ouro::meta_size_max);
-    const std::size_t size = strict.number(attached.size());
+    part.attached = message.attached;
+    part.attachment_begin = message.attachment_begin + attached;
+    part.attachment_size = strict.number(message.attachment_size - attached);
     if (!strict.ok()) break;
-    if (size > 0) part.attachment.push_back(attached.part(0, size));
-    attached = attached.part(size);
+    attached += part.attachment_size;
   }
-  const bool whole = strict.ok() && reader.finished() && attached.empty();
+  const bool whole = strict.ok() && reader.finished() && attached == message.attachment_size;
   if (!whole || message.kind != static_cast<std::uint16_t>(kind))
     return Error{ErrorCode::corruption, "a peer's bundle of messages does not decode"};
   return parts;

@@ -1,38 +1,83 @@
 #include "kv/wire/wire.hpp"
 
 #include "base/coding.hpp"
-#include "kv/wire/wire_parts.hpp"
-#include "messages.pb.h"
+#include "kv/wire/proto_fields.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
 namespace ouro::kv {
-
-using wire_parts::attachment_of;
-
 namespace {
 
 constexpr auto last_error_code = static_cast<std::uint32_t>(ErrorCode::stale_epoch);
 constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::cursor_too_old);
 
-template <class Proto>
-Message pack(MessageKind kind, const Proto& proto) {
+// The fields of messages.proto.
+namespace request_tag {
+constexpr std::uint32_t epoch = proto::number(1), trace = proto::bytes(2);
+}
+namespace write_tag {
+constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
+                        removes = proto::number(18), content_type = proto::bytes(19),
+                        has_context = proto::number(20), context_token = proto::bytes(21),
+                        w = proto::number(22), pw = proto::number(23),
+                        durability = proto::number(24), sloppy = proto::number(25),
+                        ttl_seconds = proto::number(26), idempotency_key = proto::bytes(27),
+                        meta = proto::bytes(28), last_resort = proto::number(29),
+                        restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31);
+}
+namespace write_reply_tag {
+constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
+                        retryable = proto::number(3), indeterminate = proto::number(4),
+                        acknowledged = proto::number(5), needed = proto::number(6),
+                        existed = proto::number(7), siblings = proto::number(8),
+                        context_token = proto::bytes(9), etag = proto::bytes(10),
+                        replicas = proto::number(11), epoch = proto::number(12),
+                        primaries = proto::number(13), replica_ns = proto::number(14),
+                        storage_ns = proto::number(15);
+}
+namespace apply_tag {
+constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
+                        context = proto::bytes(18), names = proto::bytes(19),
+                        durability = proto::number(20), unconditional_node = proto::number(21),
+                        unconditional_boot = proto::number(22),
+                        unconditional_counter = proto::number(23);
+}
+namespace fetch_tag {
+constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
+                        digest_only = proto::number(18), as_of = proto::fixed64(19),
+                        kept = proto::number(20);
+}
+namespace reply_tag {  // of ApplyReply and FetchReply
+constexpr std::uint32_t error = proto::number(1), detail = proto::bytes(2),
+                        epoch = proto::number(3), clock = proto::fixed64(4),
+                        digest = proto::fixed64(4), context = proto::bytes(5),
+                        unconfirmed = proto::number(10);
+}
+
+/// A message of at most `count` fields, which `put` writes.
+template <class Put>
+Message pack(MessageKind kind, std::size_t count, std::size_t text_size, Put put) {
   Message message;
   message.kind = static_cast<std::uint16_t>(kind);
-  proto.SerializeToString(&message.meta);
+  {
+    proto::FieldWriter out(message.meta, count, text_size);
+    put(out);
+  }
   return message;
 }
 
-template <class Proto>
-Result<Proto> unpack(MessageKind kind, const Message& message) {
-  Proto proto;
-  if (message.kind != static_cast<std::uint16_t>(kind) || !proto.ParseFromString(message.meta))
-    return Error{ErrorCode::corruption,
-                 "a peer's message of kind " + std::to_string(message.kind) +
-                     " cannot be decoded: check that both nodes run compatible versions"};
-  return proto;
+template <class Take>
+bool unpack(MessageKind kind, const MessageView& message, Take take) {
+  return message.kind == static_cast<std::uint16_t>(kind) &&
+         proto::for_each_field(message.meta, take);
+}
+
+Error undecodable(const MessageView& message) {
+  return {ErrorCode::corruption,
+          "a peer's message of kind " + std::to_string(message.kind) +
+              " cannot be decoded: check that both nodes run compatible versions"};
 }
 
 std::string bytes_of(const DotSet& dots) {
@@ -61,10 +106,9 @@ std::uint64_t nanoseconds(Duration time) {
 
 constexpr std::size_t trace_size = 24;  // and the tracestate
 
-template <class Proto>
-TraceContext trace_of(const Proto& proto) {
-  if (proto.trace().size() < trace_size) return {};
-  Reader reader(proto.trace());
+TraceContext trace_of(std::string_view bytes) {
+  if (bytes.size() < trace_size) return {};
+  Reader reader(bytes);
   TraceContext trace;
   trace.high = reader.fixed<std::uint64_t>();
   trace.low = reader.fixed<std::uint64_t>();
@@ -74,18 +118,57 @@ TraceContext trace_of(const Proto& proto) {
   return trace;
 }
 
-template <class Proto>
-void put_error(Proto& proto, const Error& error) {
-  proto.set_error(static_cast<std::uint32_t>(error.code));
-  proto.set_detail(error.message);
+/// The fields of an ApplyReply or a FetchReply.
+struct ReplicaReply {
+  void take(const proto::Field& field) {
+    if (field.tag == reply_tag::error) code = field.value32();
+    if (field.tag == reply_tag::detail) detail = field.text;
+    if (field.tag == reply_tag::digest) digest = field.value;
+    if (field.tag == reply_tag::context) context = field.text;
+    if (field.tag == reply_tag::unconfirmed) unconfirmed = field.value != 0;
+  }
+
+  // A code of a later version still means that it failed.
+  Error error() const {
+    return {code <= last_error_code ? static_cast<ErrorCode>(code) : ErrorCode::io,
+            std::string(detail)};
+  }
+
+  std::uint32_t code = 0;
+  std::string_view detail, context;
+  std::uint64_t digest = 0;
+  bool unconfirmed = false;
+};
+
+void put_error(proto::FieldWriter& out, const Error& error) {
+  out.put(reply_tag::error, static_cast<std::uint32_t>(error.code));
+  out.put(reply_tag::detail, error.message);
 }
 
-template <class Proto>
-Status error_of(const Proto& proto) {
-  if (proto.error() == 0) return {};
-  // A code of a later version still means that it failed.
-  const bool known = proto.error() <= last_error_code;
-  return Error{known ? static_cast<ErrorCode>(proto.error()) : ErrorCode::io, proto.detail()};
+void take_term(const proto::Field& field, WriteOrder& order) {
+  WriteTerms& terms = order.terms;
+  const std::uint32_t number = field.value32();
+  if (field.tag == write_tag::w) order.w = number != 0 ? std::optional(number) : std::nullopt;
+  if (field.tag == write_tag::pw) terms.pw = number;
+  if (field.tag == write_tag::durability)
+    terms.durability = number != 0 ? std::optional(durability_of(number - 1)) : std::nullopt;
+  if (field.tag == write_tag::sloppy) terms.sloppy = field.value != 0;
+  if (field.tag == write_tag::ttl_seconds) order.ttl_seconds = field.value;
+  if (field.tag == write_tag::idempotency_key) terms.idempotency_key = field.text;
+  if (field.tag == write_tag::restored_expiry) terms.restored_expiry = field.value;
+  if (field.tag == write_tag::keep_ttl) terms.keep_ttl = field.value != 0;
+}
+
+Status read_names(std::string_view bytes, std::vector<Dot>& dots) {
+  constexpr std::uint64_t names_max = 65'536;
+  const Result<DotSet> names = dots_of(bytes);
+  if (!names) return names.error();
+  if (names->dot_count() > names_max)
+    return Error{ErrorCode::corruption, "a peer's frame contains too many dots"};
+  for (const Interval& interval : names->intervals())
+    for (std::uint64_t counter = interval.first; counter <= interval.last; ++counter)
+      dots.push_back({interval.actor, counter});
+  return {};
 }
 
 }  // namespace
@@ -93,8 +176,7 @@ Status error_of(const Proto& proto) {
 // A field may stand anywhere in a message, so also at its end.
 void add_trace(Message& request, const TraceContext& trace) {
   if (!trace.sampled) return;
-  constexpr char tag = 2 << 3 | 2;  // field 2, with a length
-  request.meta += tag;
+  put_varint(request.meta, request_tag::trace);
   put_varint(request.meta, trace_size + trace.state.size());
   put_fixed(request.meta, trace.high);
   put_fixed(request.meta, trace.low);
@@ -109,230 +191,346 @@ Message refusal() {
 }
 
 Message encode(const WriteOrder& order) {
-  wire::WriteRequest proto;
-  proto.set_epoch(order.epoch);
-  proto.set_bucket(order.name.bucket);
-  proto.set_key(order.name.key);
-  proto.set_removes(order.removes);
-  proto.set_content_type(order.content_type);
-  proto.set_has_context(order.context.has_value());
-  if (order.context) proto.set_context_token(*order.context);
-  proto.set_w(order.w.value_or(0));
-  if (order.terms.pw) proto.set_pw(*order.terms.pw);
-  if (order.terms.durability)
-    proto.set_durability(1 + static_cast<std::uint32_t>(*order.terms.durability));
-  if (order.terms.sloppy) proto.set_sloppy(*order.terms.sloppy);
-  if (order.ttl_seconds) proto.set_ttl_seconds(*order.ttl_seconds);
-  proto.set_idempotency_key(order.terms.idempotency_key);
-  proto.set_meta(order.meta);
-  proto.set_last_resort(order.last_resort);
-  if (order.terms.restored_expiry) proto.set_restored_expiry(*order.terms.restored_expiry);
-  proto.set_keep_ttl(order.terms.keep_ttl);
-  Message message = pack(MessageKind::write, proto);
+  const WriteTerms& terms = order.terms;
+  const std::string_view context = order.context ? *order.context : std::string_view();
+  const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
+                                order.content_type.size() + context.size() +
+                                terms.idempotency_key.size() + order.meta.size();
+  Message message = pack(MessageKind::write, 17, text_size, [&](proto::FieldWriter& out) {
+    out.put(request_tag::epoch, order.epoch);
+    out.put(write_tag::bucket, order.name.bucket);
+    out.put(write_tag::key, order.name.key);
+    out.put(write_tag::removes, order.removes);
+    out.put(write_tag::content_type, order.content_type);
+    out.put(write_tag::has_context, order.context.has_value());
+    out.put(write_tag::context_token, context);
+    out.put(write_tag::w, order.w.value_or(0));
+    if (terms.pw) out.put_present(write_tag::pw, *terms.pw);
+    if (terms.durability)
+      out.put(write_tag::durability, 1 + static_cast<std::uint32_t>(*terms.durability));
+    if (terms.sloppy) out.put_present(write_tag::sloppy, *terms.sloppy);
+    if (order.ttl_seconds) out.put_present(write_tag::ttl_seconds, *order.ttl_seconds);
+    out.put(write_tag::idempotency_key, terms.idempotency_key);
+    out.put(write_tag::meta, order.meta);
+    out.put(write_tag::last_resort, order.last_resort);
+    if (terms.restored_expiry) out.put_present(write_tag::restored_expiry, *terms.restored_expiry);
+    out.put(write_tag::keep_ttl, terms.keep_ttl);
+  });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
 }
 
-Result<WriteOrder> decode_write(const Message& message) {
-  const Result<wire::WriteRequest> proto = unpack<wire::WriteRequest>(MessageKind::write, message);
-  if (!proto) return proto.error();
-  WriteOrder order;
-  order.epoch = proto->epoch();
-  order.name = {proto->bucket(), proto->key()};
-  order.removes = proto->removes();
-  order.value = attachment_of(message);
-  order.content_type = proto->content_type();
-  if (proto->has_context()) order.context = proto->context_token();
-  if (proto->w() != 0) order.w = proto->w();
-  if (proto->has_pw()) order.terms.pw = proto->pw();
-  if (proto->durability() != 0) order.terms.durability = durability_of(proto->durability() - 1);
-  if (proto->has_sloppy()) order.terms.sloppy = proto->sloppy();
-  if (proto->has_ttl_seconds()) order.ttl_seconds = proto->ttl_seconds();
-  order.terms.idempotency_key = proto->idempotency_key();
-  order.meta = proto->meta();
-  order.last_resort = proto->last_resort();
-  if (proto->has_restored_expiry()) order.terms.restored_expiry = proto->restored_expiry();
-  order.terms.keep_ttl = proto->keep_ttl();
-  order.trace = trace_of(*proto);
-  return order;
+Result<WriteOrder> decode_write(const MessageView& message) {
+  Result<WriteOrder> result;
+  WriteOrder& order = *result;
+  bool has_context = false;
+  std::string_view context;
+  const bool read = unpack(MessageKind::write, message, [&](const proto::Field& field) {
+    switch (field.tag) {
+      case request_tag::epoch:
+        order.epoch = field.value;
+        break;
+      case request_tag::trace:
+        order.trace = trace_of(field.text);
+        break;
+      case write_tag::bucket:
+        order.name.bucket = field.text;
+        break;
+      case write_tag::key:
+        order.name.key = field.text;
+        break;
+      case write_tag::removes:
+        order.removes = field.value != 0;
+        break;
+      case write_tag::content_type:
+        order.content_type = field.text;
+        break;
+      case write_tag::has_context:
+        has_context = field.value != 0;
+        break;
+      case write_tag::context_token:
+        context = field.text;
+        break;
+      case write_tag::meta:
+        order.meta = field.text;
+        break;
+      case write_tag::last_resort:
+        order.last_resort = field.value != 0;
+        break;
+      default:
+        take_term(field, order);
+    }
+  });
+  if (!read) result = undecodable(message);
+  if (read && has_context) order.context.emplace(context);
+  if (read) order.value = message.attachment();
+  return result;
 }
 
 Message encode(const ApplyOrder& order) {
-  wire::ApplyRequest proto;
-  proto.set_epoch(order.epoch);
-  proto.set_data_key(order.data_key);
-  proto.set_n(order.n);
-  proto.set_context(bytes_of(order.frame.context));
-  DotSet names;
-  for (const Dot& dot : order.frame.names) names.add(dot);
-  proto.set_names(bytes_of(names));
-  proto.set_durability(static_cast<std::uint32_t>(order.durability));
-  if (order.unconditional) {
-    proto.set_unconditional_node(to_integer(order.unconditional->actor.node));
-    proto.set_unconditional_boot(order.unconditional->actor.boot);
-    proto.set_unconditional_counter(order.unconditional->counter);
-  }
-  Message message = pack(MessageKind::apply, proto);
-  if (!order.frame.live.empty()) message.attachment = encode_record(Object{order.frame.live, {}});
+  const std::string context = bytes_of(order.frame.context);
+  DotSet dots;
+  for (const Dot& dot : order.frame.names) dots.add(dot);
+  const std::string names = bytes_of(dots);
+  const std::size_t text_size = order.data_key.size() + context.size() + names.size();
+  Message message = pack(MessageKind::apply, 9, text_size, [&](proto::FieldWriter& out) {
+    out.put(request_tag::epoch, order.epoch);
+    out.put(apply_tag::data_key, order.data_key);
+    out.put(apply_tag::n, order.n);
+    out.put(apply_tag::context, context);
+    out.put(apply_tag::names, names);
+    out.put(apply_tag::durability, static_cast<std::uint32_t>(order.durability));
+    if (!order.unconditional) return;
+    out.put(apply_tag::unconditional_node, to_integer(order.unconditional->actor.node));
+    out.put(apply_tag::unconditional_boot, order.unconditional->actor.boot);
+    out.put(apply_tag::unconditional_counter, order.unconditional->counter);
+  });
+  const std::vector<Sibling>& live = order.frame.live;
+  if (!live.empty())
+    message.attachment = record_pieces(
+        order.record_head.empty() ? encode_record_head(live, {}) : order.record_head, live);
   return message;
 }
 
-Result<ApplyOrder> decode_apply(const Message& message) {
-  constexpr std::uint64_t names_max = 65'536;
-  const Result<wire::ApplyRequest> proto = unpack<wire::ApplyRequest>(MessageKind::apply, message);
-  if (!proto) return proto.error();
+Result<ApplyOrder> decode_apply(const MessageView& message) {
   ApplyOrder order;
-  order.epoch = proto->epoch();
-  order.data_key = proto->data_key();
-  order.n = proto->n();
-  Result<DotSet> context = dots_of(proto->context());
+  std::string_view context_bytes, names;
+  Dot unconditional;
+  const bool read = unpack(MessageKind::apply, message, [&](const proto::Field& field) {
+    switch (field.tag) {
+      case request_tag::epoch:
+        order.epoch = field.value;
+        break;
+      case request_tag::trace:
+        order.trace = trace_of(field.text);
+        break;
+      case apply_tag::data_key:
+        order.data_key = field.text;
+        break;
+      case apply_tag::n:
+        order.n = field.value32();
+        break;
+      case apply_tag::context:
+        context_bytes = field.text;
+        break;
+      case apply_tag::names:
+        names = field.text;
+        break;
+      case apply_tag::durability:
+        order.durability = durability_of(field.value32());
+        break;
+      case apply_tag::unconditional_node:
+        unconditional.actor.node = NodeId{field.value32()};
+        break;
+      case apply_tag::unconditional_boot:
+        unconditional.actor.boot = field.value32();
+        break;
+      case apply_tag::unconditional_counter:
+        unconditional.counter = field.value;
+        break;
+      default:
+        break;
+    }
+  });
+  if (!read) return undecodable(message);
+  Result<DotSet> context = dots_of(context_bytes);
   if (!context) return context.error();
   order.frame.context = std::move(*context);
-  order.durability = durability_of(proto->durability());
-  order.trace = trace_of(*proto);
-  if (proto->unconditional_counter() != 0)
-    order.unconditional = Dot{{NodeId{proto->unconditional_node()}, proto->unconditional_boot()},
-                              proto->unconditional_counter()};
-  const Result<DotSet> names = dots_of(proto->names());
-  if (!names) return names.error();
-  if (names->dot_count() > names_max)
-    return Error{ErrorCode::corruption, "a peer's frame contains too many dots"};
-  for (const Interval& interval : names->intervals())
-    for (std::uint64_t counter = interval.first; counter <= interval.last; ++counter)
-      order.frame.names.push_back({interval.actor, counter});
-  const SharedBytes record = attachment_of(message);
+  if (unconditional.counter != 0) order.unconditional = unconditional;
+  if (const Status named = read_names(names, order.frame.names); !named) return named.error();
+  const SharedBytes record = message.attachment();
   if (record.empty()) return order;
   Result<Object> object = decode_record(record);
   if (!object) return object.error();
+  if (object->rest.empty()) order.record_head = head_of_record(record, *object);
   order.frame.live = std::move(object->live);
   return order;
 }
 
 Message encode(const FetchOrder& order) {
-  wire::FetchRequest proto;
-  proto.set_epoch(order.epoch);
-  proto.set_data_key(order.data_key);
-  proto.set_n(order.n);
-  proto.set_digest_only(order.digest_only);
-  proto.set_kept(order.kept);
-  proto.set_as_of(order.as_of);
-  return pack(MessageKind::fetch, proto);
+  return pack(MessageKind::fetch, 6, order.data_key.size(), [&order](proto::FieldWriter& out) {
+    out.put(request_tag::epoch, order.epoch);
+    out.put(fetch_tag::data_key, order.data_key);
+    out.put(fetch_tag::n, order.n);
+    out.put(fetch_tag::digest_only, order.digest_only);
+    out.put(fetch_tag::as_of, order.as_of);
+    out.put(fetch_tag::kept, order.kept);
+  });
 }
 
-Result<FetchOrder> decode_fetch(const Message& message) {
-  const Result<wire::FetchRequest> proto = unpack<wire::FetchRequest>(MessageKind::fetch, message);
-  if (!proto) return proto.error();
+Result<FetchOrder> decode_fetch(const MessageView& message) {
   FetchOrder order;
-  order.epoch = proto->epoch();
-  order.data_key = proto->data_key();
-  order.n = proto->n();
-  order.digest_only = proto->digest_only();
-  order.kept = proto->kept();
-  order.as_of = proto->as_of();
-  order.trace = trace_of(*proto);
+  const bool read = unpack(MessageKind::fetch, message, [&order](const proto::Field& field) {
+    if (field.tag == request_tag::epoch) order.epoch = field.value;
+    if (field.tag == request_tag::trace) order.trace = trace_of(field.text);
+    if (field.tag == fetch_tag::data_key) order.data_key = field.text;
+    if (field.tag == fetch_tag::n) order.n = field.value32();
+    if (field.tag == fetch_tag::digest_only) order.digest_only = field.value != 0;
+    if (field.tag == fetch_tag::as_of) order.as_of = field.value;
+    if (field.tag == fetch_tag::kept) order.kept = field.value != 0;
+  });
+  if (!read) return undecodable(message);
   return order;
 }
 
 Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journey) {
-  wire::WriteReply proto;
-  if (outcome) {
-    proto.set_acknowledged(outcome->acknowledged);
-    proto.set_existed(outcome->existed);
-    proto.set_siblings(outcome->siblings);
-    proto.set_context_token(outcome->context);
-    proto.set_etag(outcome->etag);
-    proto.set_replicas(outcome->replicas);
-    proto.set_epoch(outcome->epoch);
-    proto.set_primaries(outcome->primaries);
-    proto.set_replica_ns(nanoseconds(journey.replica));
-    proto.set_storage_ns(nanoseconds(journey.storage));
-  } else {
+  namespace tag = write_reply_tag;
+  if (!outcome) {
     const Failure failure = outcome.error();
-    proto.set_failure(static_cast<std::uint32_t>(failure.code));
-    proto.set_detail(failure.detail);
-    proto.set_retryable(failure.retryable);
-    proto.set_indeterminate(failure.indeterminate);
-    proto.set_acknowledged(failure.acknowledged);
-    proto.set_needed(failure.needed);
+    return pack(MessageKind::write_reply, 6, failure.detail.size(), [&](proto::FieldWriter& out) {
+      out.put(tag::failure, static_cast<std::uint32_t>(failure.code));
+      out.put(tag::detail, failure.detail);
+      out.put(tag::retryable, failure.retryable);
+      out.put(tag::indeterminate, failure.indeterminate);
+      out.put(tag::acknowledged, failure.acknowledged);
+      out.put(tag::needed, failure.needed);
+    });
   }
-  return pack(MessageKind::write_reply, proto);
+  const Written& written = *outcome;
+  const std::size_t text_size = written.context.size() + written.etag.size();
+  return pack(MessageKind::write_reply, 10, text_size, [&](proto::FieldWriter& out) {
+    out.put(tag::acknowledged, written.acknowledged);
+    out.put(tag::existed, written.existed);
+    out.put(tag::siblings, written.siblings);
+    out.put(tag::context_token, written.context);
+    out.put(tag::etag, written.etag);
+    out.put(tag::replicas, written.replicas);
+    out.put(tag::epoch, written.epoch);
+    out.put(tag::primaries, written.primaries);
+    out.put(tag::replica_ns, nanoseconds(journey.replica));
+    out.put(tag::storage_ns, nanoseconds(journey.storage));
+  });
 }
 
-Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* journey) {
-  const Result<wire::WriteReply> proto =
-      unpack<wire::WriteReply>(MessageKind::write_reply, message);
-  if (!proto) return proto.error();
-  if (proto->failure() == 0) {
-    if (journey != nullptr) {
-      journey->replica = Duration(static_cast<Duration::rep>(proto->replica_ns()));
-      journey->storage = Duration(static_cast<Duration::rep>(proto->storage_ns()));
-    }
-    return Outcome<Written>(Written{proto->existed(), proto->siblings(), proto->context_token(),
-                                    proto->etag(), proto->acknowledged(), proto->replicas(),
-                                    proto->epoch(), proto->primaries()});
-  }
+Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey* journey) {
+  namespace tag = write_reply_tag;
+  Written written;
   Failure failure;
-  failure.code = proto->failure() <= last_failure_code ? static_cast<FailureCode>(proto->failure())
-                                                       : FailureCode::storage;
-  failure.detail = proto->detail();
-  failure.retryable = proto->retryable();
-  failure.indeterminate = proto->indeterminate();
-  failure.acknowledged = proto->acknowledged();
-  failure.needed = proto->needed();
-  return Outcome<Written>(std::move(failure));
+  std::uint32_t code = 0;
+  Duration replica{}, storage{};
+  const bool read = unpack(MessageKind::write_reply, message, [&](const proto::Field& field) {
+    switch (field.tag) {
+      case tag::failure:
+        code = field.value32();
+        break;
+      case tag::detail:
+        failure.detail = field.text;
+        break;
+      case tag::retryable:
+        failure.retryable = field.value != 0;
+        break;
+      case tag::indeterminate:
+        failure.indeterminate = field.value != 0;
+        break;
+      case tag::acknowledged:
+        written.acknowledged = failure.acknowledged = field.value32();
+        break;
+      case tag::needed:
+        failure.needed = field.value32();
+        break;
+      case tag::existed:
+        written.existed = field.value != 0;
+        break;
+      case tag::siblings:
+        written.siblings = field.value32();
+        break;
+      case tag::context_token:
+        written.context = field.text;
+        break;
+      case tag::etag:
+        written.etag = field.text;
+        break;
+      case tag::replicas:
+        written.replicas = field.value32();
+        break;
+      case tag::epoch:
+        written.epoch = field.value;
+        break;
+      case tag::primaries:
+        written.primaries = field.value32();
+        break;
+      case tag::replica_ns:
+        replica = Duration(static_cast<Duration::rep>(field.value));
+        break;
+      case tag::storage_ns:
+        storage = Duration(static_cast<Duration::rep>(field.value));
+        break;
+      default:
+        break;
+    }
+  });
+  if (!read) return undecodable(message);
+  if (code != 0) {
+    failure.code =
+        code <= last_failure_code ? static_cast<FailureCode>(code) : FailureCode::storage;
+    return Outcome<Written>(std::move(failure));
+  }
+  if (journey != nullptr) {
+    journey->replica = replica;
+    journey->storage = storage;
+  }
+  return Outcome<Written>(std::move(written));
 }
 
 Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock,
                            const DotSet& context) {
-  wire::ApplyReply proto;
-  proto.set_epoch(epoch);
-  proto.set_clock(clock);
-  if (!context.empty()) proto.set_context(bytes_of(context));
-  if (!status) put_error(proto, status.error());
-  return pack(MessageKind::apply_reply, proto);
+  const std::string seen = context.empty() ? std::string() : bytes_of(context);
+  const std::size_t text_size = seen.size() + (status ? 0 : status.error().message.size());
+  return pack(MessageKind::apply_reply, 5, text_size, [&](proto::FieldWriter& out) {
+    if (!status) put_error(out, status.error());
+    out.put(reply_tag::epoch, epoch);
+    out.put(reply_tag::clock, clock);
+    out.put(reply_tag::context, seen);
+  });
 }
 
-Status decode_apply_reply(const Message& message, DotSet* context) {
-  const Result<wire::ApplyReply> proto =
-      unpack<wire::ApplyReply>(MessageKind::apply_reply, message);
-  if (!proto) return proto.error();
-  if (context != nullptr && !proto->context().empty()) {
-    Result<DotSet> reported = dots_of(proto->context());
+Status decode_apply_reply(const MessageView& message, DotSet* context) {
+  ReplicaReply reply;
+  if (!unpack(MessageKind::apply_reply, message, [&](const auto& field) { reply.take(field); }))
+    return undecodable(message);
+  if (context != nullptr && !reply.context.empty()) {
+    Result<DotSet> reported = dots_of(reply.context);
     if (!reported) return reported.error();
     *context = std::move(*reported);
   }
-  return error_of(*proto);
+  if (reply.code != 0) return reply.error();
+  return {};
 }
 
 Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch) {
-  wire::FetchReply proto;
-  proto.set_epoch(epoch);
   if (!answer) {
-    put_error(proto, answer.error());
-    return pack(MessageKind::fetch_reply, proto);
+    const Error error = answer.error();
+    return pack(MessageKind::fetch_reply, 3, error.message.size(), [&](proto::FieldWriter& out) {
+      put_error(out, error);
+      out.put(reply_tag::epoch, epoch);
+    });
   }
-  proto.set_digest(answer->digest);
-  proto.set_unconfirmed(answer->unconfirmed);
-  proto.set_context(bytes_of(answer->context));
-  Message message = pack(MessageKind::fetch_reply, proto);
+  const std::string context = bytes_of(answer->context);
+  Message message = pack(MessageKind::fetch_reply, 4, context.size(), [&](proto::FieldWriter& out) {
+    out.put(reply_tag::epoch, epoch);
+    out.put(reply_tag::digest, answer->digest);
+    out.put(reply_tag::context, context);
+    out.put(reply_tag::unconfirmed, answer->unconfirmed);
+  });
   if (answer->object && !answer->object->live.empty())
-    message.attachment = encode_record(Object{answer->object->live, {}});
+    message.attachment =
+        record_pieces(encode_record_head(answer->object->live, {}), answer->object->live);
   return message;
 }
 
-Result<FetchAnswer> decode_fetch_reply(const Message& message) {
-  const Result<wire::FetchReply> proto =
-      unpack<wire::FetchReply>(MessageKind::fetch_reply, message);
-  if (!proto) return proto.error();
-  if (const Status answered = error_of(*proto); !answered) return answered.error();
+Result<FetchAnswer> decode_fetch_reply(const MessageView& message) {
+  ReplicaReply reply;
+  if (!unpack(MessageKind::fetch_reply, message, [&](const auto& field) { reply.take(field); }))
+    return undecodable(message);
+  if (reply.code != 0) return reply.error();
   FetchAnswer answer;
-  answer.digest = proto->digest();
-  answer.unconfirmed = proto->unconfirmed();
-  Result<DotSet> context = dots_of(proto->context());
+  answer.digest = reply.digest;
+  answer.unconfirmed = reply.unconfirmed;
+  Result<DotSet> context = dots_of(reply.context);
   if (!context) return context.error();
   answer.context = std::move(*context);
   answer.object.emplace();
-  const SharedBytes record = attachment_of(message);
+  const SharedBytes record = message.attachment();
   if (record.empty()) return answer;
   Result<Object> object = decode_record(record);
   if (!object) return object.error();

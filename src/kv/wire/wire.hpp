@@ -1,4 +1,4 @@
-// What nodes ask each other about keys, as values; the only door to the protobuf messages.
+// What nodes ask each other about keys, as values, and their bytes (messages.proto).
 #pragma once
 
 #include "base/node_id.hpp"
@@ -8,6 +8,7 @@
 #include "kv/model/merge.hpp"
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
+#include "kv/wire/message_view.hpp"
 #include "runtime/message.hpp"
 
 #include <cstdint>
@@ -53,6 +54,7 @@ struct ApplyOrder {
   cluster::Durability durability = cluster::Durability::disk;
   TraceContext trace{};
   std::optional<Dot> unconditional{};  ///< As AddressedFrame::unconditional.
+  SharedBytes record_head{};           ///< As AddressedFrame::record_head; encoded if it is empty.
 };
 
 /// "What do you hold?"
@@ -91,13 +93,13 @@ Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0
 Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch);
 
 /// Errors: corruption for what does not decode; for replies also the error that the peer answered.
-Result<WriteOrder> decode_write(const Message& message);
-Result<ApplyOrder> decode_apply(const Message& message);
-Result<FetchOrder> decode_fetch(const Message& message);
+Result<WriteOrder> decode_write(const MessageView& message);
+Result<ApplyOrder> decode_apply(const MessageView& message);
+Result<FetchOrder> decode_fetch(const MessageView& message);
 /// `journey`: gets the times that the coordinator told.
-Result<Outcome<Written>> decode_write_reply(const Message& message, Journey* journey = nullptr);
+Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey* journey = nullptr);
 /// `context`: set to the one that the replica reported, if it did.
-Status decode_apply_reply(const Message& message, DotSet* context = nullptr);
-Result<FetchAnswer> decode_fetch_reply(const Message& message);
+Status decode_apply_reply(const MessageView& message, DotSet* context = nullptr);
+Result<FetchAnswer> decode_fetch_reply(const MessageView& message);
 
 }  // namespace ouro::kv

@@ -17,11 +17,20 @@ bool is_of_kind(const Message& message, ShardMessage kind) {
 
 }  // namespace
 
+bool ShardEndpoint::try_start(NodeId from, Message& request, Instant /*deadline*/,
+                              Respond& respond) {
+  if (!is_of_kind(request, ShardMessage::packets)) return false;
+  respond(take_packets(from, request));
+  return true;
+}
+
+Message ShardEndpoint::take_packets(NodeId from, const Message& request) {
+  if (auto bundle = read_bundle(from, parts_.self, request)) deliver(from, std::move(*bundle));
+  return to_message(ShardReply());
+}
+
 Task<Message> ShardEndpoint::answer(NodeId from, Message request, Instant deadline) {
-  if (is_of_kind(request, ShardMessage::packets)) {
-    if (auto bundle = read_bundle(from, parts_.self, request)) deliver(from, std::move(*bundle));
-    co_return to_message(ShardReply());
-  }
+  if (is_of_kind(request, ShardMessage::packets)) co_return take_packets(from, request);
   const ShardReply reply = co_await handle(from, std::move(request), deadline);
   co_return to_message(reply);
 }

@@ -32,6 +32,7 @@ class ShardEndpoint final : public PeerHandler {
   Host& host_of(ShardId id) const { return *parts_.hosts[loop_of_shard(id, parts_.hosts.size())]; }
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
+  bool try_start(NodeId from, Message& request, Instant deadline, Respond& respond) override;
   /// Gives a request to this node's replica, on whichever loop that runs.
   Task<ShardReply> serve(ShardCall call, Instant deadline);
   /// Sends a request to a node, which may be this one.
@@ -39,6 +40,7 @@ class ShardEndpoint final : public PeerHandler {
 
  private:
   Task<ShardReply> handle(NodeId from, Message request, Instant deadline);
+  Message take_packets(NodeId from, const Message& request);
   void deliver(NodeId from, PacketBundle bundle);
   Task<ShardReply> survey(Era bucket);
   Task<ShardReply> pass_barrier(EpochBarrier barrier, Instant deadline);

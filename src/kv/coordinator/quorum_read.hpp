@@ -1,0 +1,37 @@
+// A read that needs other replicas, or the disk.
+#pragma once
+
+#include "kv/hints/hint_collaborators.hpp"
+#include "kv/journey.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/targets.hpp"
+#include "kv/request.hpp"
+#include "runtime/tracer.hpp"
+
+#include <optional>
+
+namespace ouro::kv {
+
+class ReplicaFetcher;
+
+/// What a read wants, and what this node's memory has of it.
+struct ReadQuestion {
+  Placed placed;
+  ReadDemands demands;
+  Instant deadline;
+  WallTime as_of = 0;  ///< When it is decided what has expired.
+  std::optional<LocalObject> at_hand;
+};
+
+/// The result from `question.at_hand`, which it uses up. `second`: the context of another primary
+/// that has the same digest, if one was asked.
+Found found_here(const Collaborators& with, ReadQuestion& question, const DotSet* second = nullptr);
+
+/// Takes data from one replica and digests from the rest of R. Where they differ the objects are
+/// fetched and merged, and replicas that were behind are repaired. The state for that is built only
+/// if the first digest differs or is late. Returns whether the read failed because a replica knows
+/// a newer epoch. All arguments must outlive the task.
+Task<bool> read_from_quorum(const HintCollaborators& with, Tracer& tracer, ReplicaFetcher& fetcher,
+                            ReadQuestion& question, Journey& journey, Outcome<Found>& outcome);
+
+}  // namespace ouro::kv

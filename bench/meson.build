@@ -47,11 +47,13 @@ executable('engine', engine_bench, link_with: adapters, implicit_include_directo
   cpp_args: ['-DOURO_VERSION="@0@"'.format(meson.project_version()), peer_flags])
 
 # The server next to those that the machine has, see docs/benchmarks.md.
+slow_clock = shared_module('slow_clock', 'serve/slow_clock.cpp', implicit_include_directories: false,
+  include_directories: here, gnu_symbol_visibility: 'default', dependencies: threads)
 executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/main.cpp',
   'serve/process.cpp', 'serve/profile.cpp', 'serve/report.cpp', 'serve/runner.cpp',
   'serve/servers.cpp', 'serve/sessions.cpp', 'serve/strong_session.cpp',
   implicit_include_directories: false,
-  include_directories: here, dependencies: [client, boost, json, cli11])
+  link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 
 # Measurements to run by hand, see the first lines of each source.
 if get_option('bench')

@@ -89,7 +89,7 @@ ProtoField field_of(std::string_view message, unsigned wanted) {
   return {};
 }
 
-std::string put_request(std::uint64_t key, const std::string& value) {
+std::string put_request(std::uint64_t key, std::string_view value) {
   std::string request;
   put_bytes(request, 1, load_key(key));
   put_bytes(request, 2, value);
@@ -129,10 +129,10 @@ void EtcdSession::ask(const Operation& operation, std::string& out) {
     return call("/etcdserverpb.KV/Range", std::move(request), out);
   }
   if (form_.batch == 1)
-    return call("/etcdserverpb.KV/Put", put_request(operation.key, form_.value), out);
+    return call("/etcdserverpb.KV/Put", put_request(operation.key, next_value()), out);
   for (unsigned i = 0; i < form_.batch; ++i) {
     std::string step;
-    put_bytes(step, 2, put_request(operation.key + i, form_.value));
+    put_bytes(step, 2, put_request(operation.key + i, next_value()));
     put_bytes(request, 2, step);
   }
   call("/etcdserverpb.KV/Txn", std::move(request), out);
@@ -148,7 +148,7 @@ void EtcdSession::compare_and_set(std::string& out) {
     put_number(compare, 6, revision_);
     put_bytes(request, 1, compare);
   }
-  put_bytes(step, 2, put_request(own_key_, form_.value));
+  put_bytes(step, 2, put_request(own_key_, next_value()));
   put_bytes(request, 2, step);
   call("/etcdserverpb.KV/Txn", std::move(request), out);
 }

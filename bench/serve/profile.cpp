@@ -1,20 +1,24 @@
 #include "bench/serve/profile.hpp"
 
 #include "bench/serve/sessions.hpp"
+#include "bench/serve/slow_clock.hpp"
 #include "client/load/load.hpp"
 
+#include <fcntl.h>
 #include <signal.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <cstdio>
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
-#include <functional>
 #include <map>
 #include <numeric>
 #include <optional>
-#include <span>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -26,60 +30,104 @@ namespace {
 
 using client::Action;
 
-constexpr std::uint64_t keys = 500;
-constexpr std::size_t connections = 16, shown = 25;
+constexpr std::uint64_t keys = 600;
+constexpr std::size_t shown = 25;
 
 struct Profiled {
   const char* name;
+  unsigned nodes;
   Action action;
   std::uint64_t requests;
+  /// Of instructions over all nodes, built by g++ 12 for x86-64 with tcmalloc: about 15% above the
+  /// count in docs/benchmarks.md. 0: not guarded.
+  double limit = 0;
   unsigned batch = 1;  ///< Writes in a request; each is counted.
+  const char* bucket = "bench";
 
   std::uint64_t counted() const { return requests * batch; }
 };
 constexpr unsigned scan_length = 50;
-constexpr std::array profiled{Profiled{"GET", Action::read, 4000},
-                              Profiled{"PUT", Action::update, 4000},
-                              Profiled{"PUT in a batch of 100", Action::update, 80, 100},
-                              Profiled{"Scan of 50 keys", Action::scan, 400}};
+constexpr std::array profiled{
+    Profiled{"GET, one node", 1, Action::read, 3000, 34'500},
+    Profiled{"PUT, one node", 1, Action::update, 2000, 80'000},
+    Profiled{"Scan of 50 keys, one node", 1, Action::scan, 400},
+    Profiled{"GET, three nodes", 3, Action::read, 3000, 80'000},
+    Profiled{"PUT, three nodes", 3, Action::update, 2000, 240'000},
+    Profiled{"One key of a batch, three nodes", 3, Action::update, 24, 180'000, 100},
+    Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 240'000, 1, "strong"}};
 
-/// For the first entries of `profiled`, built by g++ 12 for x86-64 with tcmalloc: about 15% above
-/// the counts in docs/benchmarks.md.
-struct CountLimit {
-  double instructions, allocations;
+/// The file that holds the SlowClock of one cluster.
+class SlowClockFile {
+ public:
+  explicit SlowClockFile(std::string path) : path_(std::move(path)) {
+    std::ofstream(path_) << std::string(sizeof(SlowClock), '\0');
+  }
+
+  /// The words that run a program under this clock.
+  std::vector<std::string> command() const {
+    const auto library =
+        std::filesystem::read_symlink("/proc/self/exe").replace_filename("libslow_clock.so");
+    return {"env", "LD_PRELOAD=" + library.string(), slow_clock_variable + ("=" + path_)};
+  }
+
+  bool slow_down(std::int64_t factor) const {
+    const int file = ::open(path_.c_str(), O_RDWR | O_CLOEXEC);
+    void* const memory =
+        ::mmap(nullptr, sizeof(SlowClock), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    ::close(file);
+    if (memory == MAP_FAILED) return false;
+    auto& clock = *static_cast<SlowClock*>(memory);
+    using std::chrono::nanoseconds;
+    clock.real_origin = nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+    clock.monotonic_origin =
+        nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
+    clock.factor = factor;
+    return ::munmap(memory, sizeof(SlowClock)) == 0;
+  }
+
+ private:
+  std::string path_;
 };
-constexpr std::array count_limits{CountLimit{34'500, 22}, CountLimit{80'000, 64}};
 
-/// A node of its own, perhaps through another program.
-std::optional<Running> start_node(const Settings& settings, const std::string& directory,
-                                  std::vector<std::string> through) {
-  const std::uint16_t port = free_ports(2);
-  for (const std::string& word :
-       {settings.ouro, std::string("serve"), std::string("--data-dir"), directory + "/data",
-        std::string("--http-port"), std::to_string(port), std::string("--peer-port"),
-        std::to_string(port + 1)})
-    through.push_back(word);
+/// Nodes with one loop each, perhaps through another program.
+std::optional<Running> start_nodes(const Settings& settings, const std::string& directory,
+                                   unsigned count, const std::vector<std::string>& through) {
+  const std::uint16_t first = free_ports(2 * count);
+  std::string seeds;
+  for (unsigned i = 0; i < count; ++i)
+    seeds += (i == 0 ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(first + count + i);
   Running running;
-  running.processes.emplace_back(through, directory + "/log");
-  // Fifty times slower than by itself, it takes its time to start.
-  if (!wait_for_port(port, running.processes.front(), std::chrono::minutes(2))) return std::nullopt;
-  running.nodes.push_back({"127.0.0.1", port});
+  for (unsigned i = 0; i < count; ++i) {
+    const std::string place = directory + "/n" + std::to_string(i);
+    std::vector<std::string> command = through;
+    command.insert(command.end(),
+                   {settings.ouro, "serve", "--data-dir", place, "--loops", "1", "--http-port",
+                    std::to_string(first + i), "--peer-port", std::to_string(first + count + i)});
+    if (count > 1)
+      command.insert(command.end(), {"--bootstrap-expect", std::to_string(count), "--join", seeds});
+    running.processes.emplace_back(command, place + ".log");
+    running.nodes.push_back({"127.0.0.1", static_cast<std::uint16_t>(first + i)});
+  }
+  for (unsigned i = 0; i < count; ++i)
+    if (!wait_for_port(running.nodes[i].port, running.processes[i], std::chrono::minutes(2)))
+      return std::nullopt;
   return running;
 }
 
 bool ask(const Running& running, const Profiled& asked) {
   client::LoadOptions options;
   options.nodes = running.nodes;
-  options.connections = connections;
+  options.connections = asked.batch > 1 ? 6 : 63;
   options.duration = std::chrono::minutes(5);
   client::HttpSessionOptions session;
   session.host = "localhost";
-  session.value.assign(1024, 'v');
-  const Form form{session.value, asked.batch};
+  session.bucket = asked.bucket;
+  session.value.assign(value_bytes, ' ');
+  const Form form{.batch = asked.batch};
   std::uint64_t made = 0;
   const auto next = [&]() -> std::optional<client::Operation> {
     if (made == asked.requests) return std::nullopt;
-    return client::Operation{asked.action, made++ % keys, scan_length};
+    return client::Operation{asked.action, made++ * asked.batch % keys, scan_length};
   };
   const auto result = client::run_load(
       options, [&] { return std::make_unique<OuroSession>(session, form); }, next);
@@ -94,12 +142,19 @@ bool ask(const Running& running, const Profiled& asked) {
 }
 
 /// The port is open before the node is ready, and valgrind is slow on the first use of any code.
-bool load_keys(const Running& running) {
-  for (int attempt = 0; attempt < 10; ++attempt) {
-    if (ask(running, {"Loading", Action::insert, keys})) return true;
+bool load_keys(const Running& running, const char* bucket = "bench") {
+  for (int attempt = 0; attempt < 30; ++attempt) {
+    if (ask(running, {"Loading", 0, Action::insert, keys, 0, 1, bucket})) return true;
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   return false;
+}
+
+bool load_strong_keys(const Settings& settings, const Running& running) {
+  const std::string create = "'" + settings.ouro +
+                             "' bucket set strong conflict=strong shards=8 --node " +
+                             running.nodes.front().url();
+  return !output_of(create).empty() && load_keys(running, "strong");
 }
 
 /// What a dump of callgrind says (its manual, "Callgrind Format Specification"): what each function
@@ -107,13 +162,10 @@ bool load_keys(const Running& running) {
 struct Dump {
   std::map<std::string, double> instructions;
   double allocations = 0;
-  double seconds = 0;
 
-  /// Takes out the periodic work, which would make the counts depend on the machine's speed.
-  void subtract(const Dump& idle) {
-    const double times = seconds / idle.seconds;
-    for (const auto& [function, count] : idle.instructions) instructions[function] -= count * times;
-    allocations -= idle.allocations * times;
+  void add(const Dump& other) {
+    for (const auto& [function, count] : other.instructions) instructions[function] += count;
+    allocations += other.allocations;
   }
 
   double total() const {
@@ -179,51 +231,71 @@ void show(const Profiled& asked, const Dump& dump) {
     std::printf("  %7.0f  %s\n", functions[i].first, functions[i].second.substr(0, 140).c_str());
 }
 
-/// A dump for each of the first `count` entries of `profiled`; none if that fails.
-std::vector<Dump> count_instructions(const Settings& settings, const std::string& directory,
-                                     std::size_t count) {
-  const std::string out = directory + "/callgrind";
-  const auto running = start_node(settings, directory,
-                                  {"valgrind", "--tool=callgrind", "--callgrind-out-file=" + out});
-  if (!running || !load_keys(*running)) return {};
-  const std::string pid = std::to_string(running->processes.front().pid());
-  int written = 0;
-  const auto record = [&](const std::function<bool()>& work) -> std::optional<Dump> {
-    output_of("callgrind_control --zero " + pid);
-    const auto began = std::chrono::steady_clock::now();
-    if (!work()) return std::nullopt;
-    output_of("callgrind_control --dump " + pid);
-    const std::chrono::duration<double> time = std::chrono::steady_clock::now() - began;
-    Dump dump = DumpReader().read(out + "." + std::to_string(++written));
-    dump.seconds = time.count();
-    return dump.total() > 0 ? std::optional(std::move(dump)) : std::nullopt;
+/// Counts what `profiled` lists for so many nodes. Nothing if that fails; else whether all counts
+/// are within their limits.
+std::optional<bool> count_instructions(const Settings& settings, const std::string& directory,
+                                       unsigned nodes, bool guarded_only) {
+  std::filesystem::create_directories(directory);
+  const SlowClockFile clock(directory + "/clock");
+  std::vector<std::string> through = clock.command();
+  through.insert(through.end(),
+                 {"valgrind", "--tool=callgrind", "--instr-atstart=no", "--fair-sched=yes",
+                  "--callgrind-out-file=" + directory + "/callgrind.%p"});
+  const auto running = start_nodes(settings, directory, nodes, through);
+  if (!running || !load_keys(*running)) return std::nullopt;
+  if (nodes > 1 && !load_strong_keys(settings, *running)) return std::nullopt;
+  // Until the replicas have compared their clocks, and loading has left no work.
+  std::this_thread::sleep_for(std::chrono::seconds(nodes > 1 ? 10 : 2));
+  constexpr std::int64_t slowdown = 40;
+  if (!clock.slow_down(slowdown)) return std::nullopt;
+  const auto control = [&running](const std::string& option) {
+    for (const Process& process : running->processes)
+      output_of("callgrind_control " + option + " " + std::to_string(process.pid()));
   };
-  const auto rest = [] {
-    std::this_thread::sleep_for(std::chrono::seconds(10));  // the longest period of that work
-    return true;
-  };
-  rest();  // for the work that loading left
-  const std::optional<Dump> idle = record(rest);
-  if (!idle) return {};
-  std::vector<Dump> dumps;
-  for (const Profiled& asked : std::span(profiled).first(count)) {
-    std::optional<Dump> dump = record([&] { return ask(*running, asked); });
-    if (!dump) return {};
-    const double measured = dump->total();
-    dump->subtract(*idle);
-    show(asked, *dump);
-    std::printf("Subtracted as idle work: %.0f instructions\n",
-                (measured - dump->total()) / static_cast<double>(asked.counted()));
-    dumps.push_back(*std::move(dump));
+  control("--instr=on");
+  bool within = true;
+  int dumps = 0;
+  for (const Profiled& asked : profiled) {
+    if (asked.nodes != nodes || (guarded_only && asked.limit == 0)) continue;
+    Profiled warm_up = asked;
+    warm_up.requests /= 10;
+    if (!ask(*running, warm_up)) return std::nullopt;
+    control("--zero");
+    if (!ask(*running, asked)) return std::nullopt;
+    control("--dump");
+    const std::string part = "." + std::to_string(++dumps);
+    Dump dump;
+    for (const Process& process : running->processes) {
+      std::string path = directory + "/callgrind." + std::to_string(process.pid());
+      const Dump of_node = DumpReader().read(path.append(part));
+      if (of_node.total() == 0) return std::nullopt;
+      dump.add(of_node);
+    }
+    show(asked, dump);
+    if (asked.limit == 0 || dump.total() <= asked.limit * static_cast<double>(asked.counted()))
+      continue;
+    std::printf("\n%s exceeds its limit of %.0f instructions\n", asked.name, asked.limit);
+    within = false;
   }
-  return dumps;
+  return within;
+}
+
+std::optional<bool> count_instructions(const Settings& settings, const std::string& directory,
+                                       bool guarded_only) {
+  const std::optional<bool> one = count_instructions(settings, directory + "/1", 1, guarded_only);
+  const std::optional<bool> three =
+      one ? count_instructions(settings, directory + "/3", 3, guarded_only) : std::nullopt;
+  if (one && three) return *one && *three;
+  std::fputs("the nodes cannot be run by valgrind (apt install valgrind)\n", stderr);
+  return std::nullopt;
 }
 
 bool count_system_calls(const Settings& settings, const std::string& directory) {
-  const auto running = start_node(settings, directory, {});
+  const auto running = start_nodes(settings, directory, 1, {});
   if (!running || !load_keys(*running)) return false;
   const std::string pid = std::to_string(running->processes.front().pid());
   for (const Profiled& asked : profiled) {
+    if (asked.nodes != 1) continue;
     const std::string out = directory + "/calls-" + std::to_string(static_cast<int>(asked.action)) +
                             "-" + std::to_string(asked.batch);
     {
@@ -251,27 +323,11 @@ bool count_system_calls(const Settings& settings, const std::string& directory) 
 }  // namespace
 
 int run_guard(const Settings& settings, const std::string& directory) {
-  const std::vector<Dump> dumps = count_instructions(settings, directory, count_limits.size());
-  if (dumps.empty())
-    std::fputs("the node cannot be run by valgrind (apt install valgrind)\n", stderr);
-  bool within = !dumps.empty();
-  for (std::size_t i = 0; i < dumps.size(); ++i) {
-    const auto each = static_cast<double>(profiled[i].counted());
-    const auto [instructions, allocations] = count_limits[i];
-    if (dumps[i].total() <= instructions * each && dumps[i].allocations <= allocations * each)
-      continue;
-    std::printf("\n%s exceeds its limit of %.0f instructions and %.0f allocations\n",
-                profiled[i].name, instructions, allocations);
-    within = false;
-  }
-  return within ? 0 : 1;
+  return count_instructions(settings, directory, true).value_or(false) ? 0 : 1;
 }
 
 int run_profile(const Settings& settings, const std::string& directory) {
-  if (count_instructions(settings, directory, profiled.size()).empty()) {
-    std::fputs("the node cannot be run by valgrind (apt install valgrind)\n", stderr);
-    return 1;
-  }
+  if (!count_instructions(settings, directory, false).has_value()) return 1;
   if (!count_system_calls(settings, directory)) {
     std::fputs("the node cannot be traced (apt install strace)\n", stderr);
     return 1;

@@ -1,6 +1,5 @@
 #include "bench/serve/runner.hpp"
 
-#include "base/random.hpp"
 #include "client/load/load.hpp"
 
 #include <algorithm>
@@ -37,19 +36,12 @@ Figures figures_of(const client::LoadResult& result, double cpu_seconds) {
           {"failed", static_cast<double>(result.failed + result.lost)}};
 }
 
-/// Letters that LZ4 cannot compress, many more than fit into a block of the engine.
-std::string make_noise() {
-  SeededRandom random(1);
-  std::string noise((1 << 20) + 1, ' ');
-  for (char& letter : noise) letter = static_cast<char>('a' + random.below(26));
-  return noise;
-}
-
-/// Updates of the keys from `first` to before `end`, in steps of `step`.
-client::OperationSource each_key(std::uint64_t first, std::uint64_t end, unsigned step) {
-  return [key = first, end, step]() mutable -> std::optional<client::Operation> {
+/// `action` for the keys from `first` to before `end`, in steps of `step`.
+client::OperationSource each_key(client::Action action, std::uint64_t first, std::uint64_t end,
+                                 unsigned step) {
+  return [action, key = first, end, step]() mutable -> std::optional<client::Operation> {
     if (key >= end) return std::nullopt;
-    return client::Operation{client::Action::insert, std::exchange(key, key + step), 0};
+    return client::Operation{action, std::exchange(key, key + step), 0};
   };
 }
 
@@ -64,8 +56,7 @@ class Trial {
 
   bool load() const {
     constexpr unsigned batch = 100;
-    const std::string noise = server_.large_keys != 0 ? make_noise() : std::string();
-    const Form form{.value = std::string(value_bytes, 'v'), .batch = batch, .noise = noise};
+    const Form form{.batch = batch};
     client::LoadOptions options = load_options(0, 300);
     options.connections = 6;
     // Writes are rejected while a new cluster forms, and while compaction is behind.
@@ -81,6 +72,20 @@ class Trial {
     return true;
   }
 
+  /// Waits until background work such as compaction has ended, and with `warm` reads every key, so
+  /// that a workload does not pay for the one before it.
+  void settle(bool warm) const {
+    constexpr double interval = 0.25, idle_share = 0.15;
+    const int intervals_max = settings_.quick ? 2 : 240;
+    for (int i = 0; i < intervals_max; ++i) {
+      const double before = cpu();
+      std::this_thread::sleep_for(seconds(interval));
+      if (cpu() - before < idle_share * interval) break;
+    }
+    if (warm && server_.writes && server_.large_keys == 0)
+      run(load_options(0, 300), {}, each_key(client::Action::read, 0, keys_, 1));
+  }
+
   /// `rate`: of an open loop, or 0.
   std::optional<Figures> measure(const Asked& asked, std::uint64_t seed, double rate) const {
     client::Workload workload(asked.mix, keys_, seed);
@@ -91,8 +96,7 @@ class Trial {
     client::LoadOptions options = load_options(time / 5, time);
     options.rate = rate;
     if (asked.connections != 0) options.connections = asked.connections;
-    const Form form{
-        .value = std::string(value_bytes, 'w'), .batch = asked.batch, .pattern = asked.pattern};
+    const Form form{.batch = asked.batch, .pattern = asked.pattern};
     const double before = cpu();
     const auto result = run(options, form, next);
     if (!result) return std::nullopt;
@@ -118,7 +122,7 @@ class Trial {
     while (Clock::now() - began < std::chrono::seconds(30)) {
       options.duration = seconds(0.1) + (Clock::now() - began) / 20;
       const Clock::time_point next = Clock::now() + seconds(0.1);
-      if (write_all(options, {"v"}, 0, options.connections))
+      if (write_all(options, {}, 0, options.connections))
         return Figures{{"seconds", std::chrono::duration<double>(Clock::now() - began).count()}};
       std::this_thread::sleep_until(next);
     }
@@ -144,7 +148,8 @@ class Trial {
 
   bool write_all(const client::LoadOptions& options, const Form& form, std::uint64_t first,
                  std::uint64_t keys) const {
-    const auto result = run(options, form, each_key(first, first + keys, form.batch));
+    const auto result =
+        run(options, form, each_key(client::Action::insert, first, first + keys, form.batch));
     return result && result->failed == 0 && result->operations() * form.batch >= keys;
   }
 
@@ -205,6 +210,8 @@ std::map<std::string, Figures> run_server(const Settings& settings, const Server
       continue;
     }
     const double rate = asked.half_of != nullptr ? found.at(asked.half_of).at("ops_per_s") / 2 : 0;
+    // The workloads of latency follow one of the same kind.
+    trial.settle(asked.mix.read > 0 && !of_latency);
     const auto figures = trial.measure(asked, round, rate);
     if (!figures) continue;
     std::fprintf(stderr, "round %u, %s, %s: %.0f/s\n", round, asked.name, server.name.c_str(),

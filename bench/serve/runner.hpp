@@ -16,7 +16,7 @@ struct Settings {
   std::uint64_t keys = 100'000;
   std::size_t connections = 64;
   unsigned rounds = 3;
-  double seconds = 5;                  ///< Of one measurement, after a fifth of it to warm up.
+  double seconds = 10;                 ///< Of one measurement, after a fifth of it to warm up.
   std::vector<std::string> servers;    ///< Empty: all.
   std::vector<std::string> workloads;  ///< Empty: all.
   std::string ouro;                    ///< The program; empty: the one built beside this.

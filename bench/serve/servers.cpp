@@ -27,9 +27,12 @@ std::optional<Running> start_one(const std::string& directory, std::vector<std::
 
 std::string peer_name(unsigned node) { return "n" + std::to_string(node + 1); }
 
-/// `command` is `ouro demo` with any flags.
+/// `command` is `ouro demo` with any flags, perhaps behind `env`. The small settings of a demo are
+/// replaced by those of `ouro serve`, with two loops for a single node, as nginx has two workers.
 std::optional<Running> start_demo(std::vector<std::string> command, const std::string& directory,
                                   unsigned nodes) {
+  command.insert(command.begin(), {"env", "OURO_MEMORY_MIB=512", "OURO_MEMTABLE_MIB=64",
+                                   nodes == 1 ? "OURO_LOOPS=2" : "OURO_LOOPS=1"});
   const std::uint16_t http = free_ports(2 * nodes);
   const auto peers = static_cast<std::uint16_t>(http + nodes);
   Running running;
@@ -121,7 +124,7 @@ std::optional<Running> start_nginx(const std::string& directory) {
   const std::uint16_t port = free_ports(1);
   std::ofstream(directory + "/value") << std::string(value_bytes, 'v');
   std::ofstream(directory + "/nginx.conf")
-      << "daemon off; pid " << directory << "/pid; worker_processes auto; error_log " << directory
+      << "daemon off; pid " << directory << "/pid; worker_processes 2; error_log " << directory
       << "/error;\nevents {}\nhttp { access_log off; keepalive_requests 1000000000; "
          "open_file_cache max=10; client_body_temp_path "
       << directory << "; proxy_temp_path " << directory << "; fastcgi_temp_path " << directory
@@ -154,7 +157,7 @@ client::SessionMaker make_numbered(const Form& form) {
 client::SessionMaker make_ouro(const Form& form) {
   client::HttpSessionOptions options;
   options.host = "localhost";
-  options.value = form.value;
+  options.value.assign(value_bytes, ' ');
   options.token = form.token;
   return [options, form] { return std::make_unique<OuroSession>(options, form); };
 }
@@ -275,6 +278,12 @@ std::vector<Server> servers(const std::string& ouro, const std::string& baseline
       all.push_back(demo_server("baseline", version_of(baseline) + ", baseline", baseline, nodes));
   };
   add_nodes(1);
+  Server one_loop = demo_server("ouro_one_loop", own + ", one loop", ouro, 1);
+  one_loop.start = [ouro](const std::string& place) {
+    return start_demo({"env", "OURO_LOOPS=1", ouro, "demo"}, place, 1);
+  };
+  one_loop.is_variant = true;
+  all.push_back(std::move(one_loop));
   all.push_back({"ouro_tls", own + ", TLS and a token", "synced on 1 node", "its last write", true,
                  true, [ouro](const std::string& place) { return start_tls(ouro, place); },
                  make_ouro, true});

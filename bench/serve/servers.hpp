@@ -16,9 +16,6 @@
 
 namespace ouro::bench {
 
-/// Of every value that is written and read.
-constexpr std::size_t value_bytes = 1024;
-
 /// One that is up.
 struct Running {
   std::vector<Process> processes;
@@ -36,9 +33,9 @@ struct Server {
   /// Starts it with its data in a directory. Nothing: it did not come up, see its log there.
   std::function<std::optional<Running>(const std::string& directory)> start;
   std::function<client::SessionMaker(const Form& form)> sessions;
-  /// One node of Ouro with a security feature. It runs only if it is named.
+  /// One node of Ouro with a security feature or another setting. It runs only if it is named.
   bool is_variant = false;
-  /// If not 0, it holds so many incompressible values instead of the usual keys.
+  /// If not 0, it holds so many keys instead of the usual number.
   std::uint64_t large_keys = 0;
   /// Kills a Raft leader with SIGKILL, and returns its index in Running::nodes.
   std::function<std::optional<std::size_t>(const Running& running, const std::string& directory)>

@@ -1,6 +1,9 @@
 #include "bench/serve/sessions.hpp"
 
+#include "base/random.hpp"
+
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 
 namespace ouro::bench {
@@ -14,21 +17,35 @@ bool writes(const Operation& operation) {
   return operation.action == Action::update || operation.action == Action::insert;
 }
 
+std::string make_noise() {
+  SeededRandom random(1);
+  std::string noise(std::size_t{16} << 20, ' ');
+  for (char& letter : noise)
+    letter = static_cast<char>((random.one_in(2) ? 'a' : 'A') + random.below(26));
+  return noise;
+}
+
 }  // namespace
 
+std::string_view next_value() {
+  static const std::string noise = make_noise();
+  static std::atomic<std::size_t> calls = 0;
+  return std::string_view(noise).substr(calls++ * value_bytes % noise.size(), value_bytes);
+}
+
 void OuroSession::ask(const Operation& operation, std::string& out) {
-  if (!writes(operation) || form_.batch == 1) return http_.ask(operation, out);
+  if (!writes(operation)) return http_.ask(operation, out);
+  if (form_.batch == 1) {
+    http_.ask(operation, out);  // which ends with a placeholder for the value
+    out.replace(out.size() - value_bytes, value_bytes, next_value());
+    return;
+  }
   std::string body = "{\"ops\":[";
   for (unsigned i = 0; i < form_.batch; ++i) {
     body += i == 0 ? "" : ",";
-    const std::size_t size = form_.value.size();
-    const std::string_view value =
-        form_.noise.empty()
-            ? form_.value
-            : form_.noise.substr((operation.key + i) * size % (form_.noise.size() - size), size);
     body += R"({"op":"put","bucket":")" + options_.bucket + R"(","key":")" +
             load_key(operation.key + i) + R"(","value":")";
-    body.append(value).append("\"}");
+    body.append(next_value()).append("\"}");
   }
   body += "]}";
   out += "POST /v1/batch HTTP/1.1\r\nHost: " + options_.host +
@@ -81,7 +98,7 @@ void RedisSession::ask(const Operation& operation, std::string& out) {
   put_word(out, form_.batch == 1 ? "SET" : "MSET");
   for (unsigned i = 0; i < form_.batch; ++i) {
     put_word(out, load_key(operation.key + i));
-    put_word(out, form_.value);
+    put_word(out, next_value());
   }
 }
 

@@ -24,17 +24,22 @@ enum class LockStep : std::uint8_t { lease, acquire, release };
 /// Leases are not renewed, so this bounds the length of a measurement of locks.
 constexpr unsigned lease_seconds = 600;
 
+/// Of every value that is written and read.
+constexpr std::size_t value_bytes = 1024;
+
+/// Letters that LZ4 cannot compress, neither by themselves nor beside the values of the latest
+/// thousand calls. Any thread.
+std::string_view next_value();
+
 /// What a workload makes of one operation.
 struct Form {
-  std::string value;
   unsigned batch = 1;      ///< Keys that one update writes at once, from its own on.
   std::string token = {};  ///< For a server that requires one.
   Pattern pattern = Pattern::plain;
-  /// If not empty, each value of Ouro's batches is another part of this, of the size of `value`.
-  std::string_view noise = {};
+};
 };
 
-/// Ouro's POST /v1/batch; other operations as HttpSession.
+/// Ouro's writes, singly or by POST /v1/batch; other operations as HttpSession.
 class OuroSession final : public client::Session {
  public:
   OuroSession(client::HttpSessionOptions options, Form form)

@@ -13,7 +13,7 @@ std::string quoted_after(std::string_view text, std::string_view before) {
   return std::string(text.substr(0, text.find('"')));
 }
 
-void put_http(std::string& out, const std::string& method_and_path, const std::string& body,
+void put_http(std::string& out, const std::string& method_and_path, std::string_view body,
               const std::string& fields = {}) {
   out += method_and_path + " HTTP/1.1\r\nHost: localhost\r\n" + fields +
          "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n";
@@ -30,7 +30,7 @@ void StrongSession::ask(const client::Operation& operation, std::string& out) {
                     R"({"ttl":)" + std::to_string(lease_seconds) + "}");
   }
   if (form_.pattern == Pattern::compare_and_set)
-    return put_http(out, "PUT /v1/kv/bench/" + client::load_key(own_key_), form_.value,
+    return put_http(out, "PUT /v1/kv/bench/" + client::load_key(own_key_), next_value(),
                     etag_.empty() ? "" : "If-Match: \"" + etag_ + "\"\r\n");
   std::string body = R"({"then":[)";
   for (unsigned i = 0; i < form_.batch; ++i)
@@ -38,7 +38,7 @@ void StrongSession::ask(const client::Operation& operation, std::string& out) {
         .append(R"({"op":"put","key":")")
         .append(client::load_key(operation.key + i))
         .append(R"(","value":")")
-        .append(form_.value)
+        .append(next_value())
         .append("\"}");
   put_http(out, "POST /v1/txn/bench", body + "]}");
 }

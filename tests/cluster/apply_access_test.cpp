@@ -120,6 +120,66 @@ TEST_CASE("expiry deletes only the tokens whose time has come") {
   CHECK(state.access.tokens.contains(first_id));
 }
 
+TEST_CASE("a new token shares nearly all others with the previous state") {
+  State state = with_one_token();
+  ChangeAccess many;
+  for (std::uint64_t i = 0; i < AccessLimits::tokens - 2; ++i)
+    many.tokens.merge(new_token(std::to_string(1'000'000'000'000'000 + i), "u").tokens);
+  done(state, many);
+  const State before = state;
+  done(state, new_token(second_id, "u"));
+  std::size_t copied = 0;
+  for (const auto& [id, token] : before.access.tokens)
+    if (&state.access.tokens.at(id) != &token) ++copied;
+  CHECK(copied <= ChunkedMap<AccessToken>::chunk_size_max);
+  CHECK(before.access.tokens.size() + 1 == state.access.tokens.size());
+}
+
+TEST_CASE("one change deletes several roles and users with all that refers to them") {
+  State state = with_one_token();
+  done(state, role_change("s", reader()));
+  done(state, role_change("t", reader()));
+  done(state, user_change("v", User{{"r", "s", "t"}}));
+  done(state, new_token(second_id, "v"));
+  ChangeAccess change = user_change("u", std::nullopt);
+  change.roles = {{"r", std::nullopt}, {"s", Role()}, {"t", std::nullopt}};
+  done(state, change);
+  CHECK(state.access.users.at("v").roles == std::vector<std::string>{"s"});
+  CHECK(state.access.tokens.size() == 1);
+  CHECK(state.access.tokens.contains(second_id));
+}
+
+ChangeAccess key_change(const std::string& key, std::optional<Revocation> revocation) {
+  ChangeAccess change;
+  change.revocations[key] = revocation;
+  return change;
+}
+
+TEST_CASE("a revoked key needs feature level 3, and is in the snapshot until it is reinstated") {
+  const std::string key(key_fingerprint_size, 'a');
+  const Command revoke = command(key_change(key, Revocation{7}));
+  CHECK(check_level(revoke, 2).has_error());
+  CHECK(check_level(revoke, 3).has_value());
+  State state = with_one_token();
+  done(state, std::get<ChangeAccess>(decode_command(encode_command(revoke)).value().body));
+  unchanged(state, key_change(key, Revocation{8}));
+  CHECK(decode_state(encode_state(state)).value().access.revocations.at(key).revoked == 7);
+  refused(state, key_change("AB", Revocation()));
+  done(state, key_change(key, std::nullopt));
+  CHECK(refused(state, key_change(key, std::nullopt)).code == ErrorCode::not_found);
+  CHECK(decode_state(encode_state(state)).value().access.revocations.empty());
+}
+
+TEST_CASE("the most revocations fit into one command") {
+  State state = founded(3);
+  ChangeAccess all;
+  for (std::size_t i = 0; i < AccessLimits::revocations; ++i)
+    all.revocations[std::string(58, 'a') + std::to_string(100'000 + i)] = Revocation{~0ULL};
+  CHECK(encode_command(command(all)).size() < raft::command_size_max);
+  done(state, all);
+  CHECK(refused(state, key_change(std::string(64, 'b'), Revocation())).code == ErrorCode::busy);
+}
+
 TEST_CASE("the largest policy fits into one command") {
   State state = founded(3);
   const Role large{std::vector<Grant>(100, Grant{"b", std::string(1000, 'p'), Verb::read})};

@@ -1,4 +1,4 @@
-// Applies changes of users, roles and tokens.
+// Applies changes of users, roles, tokens and revocations.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/access_fields.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -17,15 +17,16 @@ class AccessEdit {
   AccessEdit(AccessState before, Epoch epoch) : next_(std::move(before)), epoch_(epoch) {}
 
   Status apply(const ChangeAccess& change) {
-    for (const auto& [name, role] : change.roles)
-      if (Status done = role ? put_role(name, *role) : delete_role(name); !done) return done;
-    for (const auto& [name, user] : change.users)
-      if (Status done = user ? put_user(name, *user) : delete_user(name); !done) return done;
+    if (Status done = change_roles(change.roles); !done) return done;
+    if (Status done = change_users(change.users); !done) return done;
     for (const auto& [id, token] : change.tokens) {
       Status done = !token ? revoke(id) : change.enroll ? enroll(id, *token) : issue(id, *token);
       if (!done) return done;
     }
     expire(change.expired_until);
+    for (const auto& [key, revocation] : change.revocations)
+      if (Status done = revocation ? revoke_key(key, *revocation) : reinstate_key(key); !done)
+        return done;
     return policy_grew_ ? check_size() : Status();
   }
 
@@ -50,6 +51,39 @@ class AccessEdit {
                   "there is no " + (printable ? kind + " " + name : "such " + kind));
   }
 
+  /// Whether `changes` deletes the entry `name`.
+  template <class Value>
+  static bool deletes(const ChangeAccess::Changes<Value>& changes, const std::string& name) {
+    const auto found = changes.find(name);
+    return found != changes.end() && !found->second;
+  }
+
+  // What refers to deleted roles and users is removed in one pass, however many they are.
+  Status change_roles(const ChangeAccess::Changes<Role>& roles) {
+    if (roles.size() > AccessLimits::roles) return too_large();
+    bool deleted = false;
+    for (const auto& [name, role] : roles) {
+      if (Status done = role ? put_role(name, *role) : delete_role(name); !done) return done;
+      deleted = deleted || !role;
+    }
+    if (!deleted) return {};
+    for (auto& entry : next_.users.edit())
+      std::erase_if(entry.second.roles, [&](const auto& name) { return deletes(roles, name); });
+    return {};
+  }
+
+  Status change_users(const ChangeAccess::Changes<User>& users) {
+    if (users.size() > AccessLimits::users + AccessLimits::enrolled) return too_large();
+    bool deleted = false;
+    for (const auto& [name, user] : users) {
+      if (Status done = user ? put_user(name, *user) : delete_user(name); !done) return done;
+      deleted = deleted || !user;
+    }
+    if (deleted)
+      next_.tokens.erase_if([&](const auto& entry) { return deletes(users, entry.second.user); });
+    return {};
+  }
+
   Status put_role(const std::string& name, const Role& role) {
     if (Status valid = check_role(name, role); !valid) return valid;
     if (next_.roles.contains(name) && next_.roles.at(name) == role) return {};
@@ -72,7 +106,6 @@ class AccessEdit {
                     "role " + name + " is built in and cannot be deleted");
     if (!next_.roles.contains(name)) return missing("role", name);
     next_.roles.edit().erase(name);
-    for (auto& entry : next_.users.edit()) std::erase(entry.second.roles, name);
     note("role " + name + " was deleted");
     return {};
   }
@@ -92,8 +125,6 @@ class AccessEdit {
   Status delete_user(const std::string& name) {
     if (!next_.users.contains(name)) return missing("user", name);
     next_.users.edit().erase(name);
-    std::erase_if(next_.tokens.edit(),
-                  [&](const auto& entry) { return entry.second.user == name; });
     note("user " + name + " was deleted");
     return {};
   }
@@ -138,16 +169,34 @@ class AccessEdit {
   Status revoke(const std::string& id) {
     if (!next_.tokens.contains(id)) return missing("token", id);
     note("token " + id + " of user " + next_.tokens.at(id).user + " was revoked");
-    next_.tokens.edit().erase(id);
+    next_.tokens.erase(id);
     return {};
   }
 
   void expire(std::uint64_t until) {
     if (until == 0) return;
-    const std::size_t count = std::erase_if(next_.tokens.edit(), [until](const auto& entry) {
+    const std::size_t count = next_.tokens.erase_if([until](const auto& entry) {
       return entry.second.expires != 0 && entry.second.expires <= until;
     });
     if (count > 0) note("expired tokens were deleted: " + std::to_string(count));
+  }
+
+  Status revoke_key(const std::string& key, const Revocation& revocation) {
+    if (Status valid = check_key_fingerprint(key); !valid) return valid;
+    if (next_.revocations.contains(key)) return {};
+    if (next_.revocations.size() >= AccessLimits::revocations)
+      return refuse(ErrorCode::busy, "the limit of " + std::to_string(AccessLimits::revocations) +
+                                         " revoked keys is reached: reinstate those whose "
+                                         "certificates have expired");
+    next_.revocations[key] = revocation;
+    note("certificate key " + key + " was revoked");
+    return {};
+  }
+
+  Status reinstate_key(const std::string& key) {
+    if (!next_.revocations.erase(key)) return missing("revoked key", key);
+    note("certificate key " + key + " was reinstated");
+    return {};
   }
 
   Status check_size() const {
@@ -157,7 +206,10 @@ class AccessEdit {
     const bool fits = next_.roles.size() <= AccessLimits::roles &&
                       next_.users.size() <= AccessLimits::users &&
                       bytes.size() <= AccessLimits::policy_bytes;
-    if (fits) return {};
+    return fits ? Status() : too_large();
+  }
+
+  static Error too_large() {
     return refuse(ErrorCode::busy, "a cluster has at most " + std::to_string(AccessLimits::roles) +
                                        " roles and " + std::to_string(AccessLimits::users) +
                                        " users, of " + std::to_string(AccessLimits::policy_bytes) +

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "cluster/state/chunked_map.hpp"
 #include "cluster/state/shared_map.hpp"
 
 #include <cstddef>
@@ -84,12 +85,21 @@ struct AccessToken {
   bool operator==(const AccessToken&) const = default;
 };
 
+/// Rejects the client certificates that have a certain public key. A hash of the whole certificate
+/// would not do, because its holder can change an ECDSA signature without invalidating it.
+struct Revocation {
+  std::uint64_t revoked = 0;  ///< Microseconds since 1970.
+
+  bool operator==(const Revocation&) const = default;
+};
+
 struct AccessLimits {
   static constexpr std::size_t name_bytes = 64;  ///< Of users and roles.
   static constexpr std::size_t prefix_bytes = 1024;
   static constexpr std::size_t roles = 10'000;
   static constexpr std::size_t users = 10'000;
   static constexpr std::size_t tokens = 10'000;
+  static constexpr std::size_t revocations = 10'000;
   static constexpr std::size_t grants_per_role = 256;
   static constexpr std::size_t roles_per_user = 32;
   static constexpr std::uint32_t rate_limit = 10'000'000;
@@ -103,9 +113,11 @@ struct AccessState {
   Epoch revision = 0;     ///< The epoch of the last change; 0: there was none.
   SharedMap<Role> roles;  ///< Without the built-in ones.
   SharedMap<User> users;
-  SharedMap<AccessToken> tokens;  ///< By id: 16 hexadecimal digits.
+  ChunkedMap<AccessToken> tokens;  ///< By id: 16 hexadecimal digits.
   /// The ids of enrolled tokens, kept after their revocation so that a file cannot revive them.
   std::vector<std::string> enrolled;
+  /// By the SHA-256 of the key's SubjectPublicKeyInfo: 64 hexadecimal digits.
+  ChunkedMap<Revocation> revocations;
 };
 
 /// A command that changes users, roles and tokens atomically. An entry without a value is deleted.
@@ -121,6 +133,7 @@ struct ChangeAccess {
   /// its user is created if necessary and given the role admin.
   bool enroll = false;
   std::uint64_t expired_until = 0;  ///< Deletes the tokens that expired at or before this time.
+  Changes<Revocation> revocations;  ///< Needs feature level 3.
 };
 
 }  // namespace ouro::cluster

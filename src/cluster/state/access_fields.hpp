@@ -53,6 +53,14 @@ void access_fields(Io& io, Value& access) {
 }
 
 template <class Io, class Value>
+void revocations_fields(Io& io, Value& access) {
+  io.map(
+      access.revocations, AccessLimits::revocations,
+      [&io](auto& key) { io.text(key, key_fingerprint_size); },
+      [&io](auto& revocation) { io.number(revocation.revoked); });
+}
+
+template <class Io, class Value>
 void change_access_fields(Io& io, Value& change) {
   const auto name = [&io](auto& text) { io.text(text, AccessLimits::name_bytes); };
   io.map(change.roles, AccessLimits::roles, name,
@@ -64,6 +72,11 @@ void change_access_fields(Io& io, Value& change) {
   });
   io.number(change.enroll, 1);
   io.number(change.expired_until);
+  io.later(!change.revocations.empty(), [&] {
+    io.map(change.revocations, AccessLimits::revocations, name, [&io](auto& entry) {
+      io.optional(entry, [&io](auto& revocation) { io.number(revocation.revoked); });
+    });
+  });
 }
 
 }  // namespace ouro::cluster

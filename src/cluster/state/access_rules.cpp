@@ -135,6 +135,15 @@ Status check_token(const AccessState& access, std::string_view id, const AccessT
   return {};
 }
 
+Status check_key_fingerprint(std::string_view fingerprint) {
+  if (fingerprint.size() == key_fingerprint_size &&
+      fingerprint.find_first_not_of("0123456789abcdef") == fingerprint.npos)
+    return {};
+  return invalid(
+      "a key's fingerprint is the SHA-256 of the certificate's public key, as 64 lower-case "
+      "hexadecimal digits");
+}
+
 Status check_access(const AccessState& access) {
   for (const auto& [name, role] : access.roles)
     if (Status valid = check_role(name, role); !valid) return valid;
@@ -142,6 +151,8 @@ Status check_access(const AccessState& access) {
     if (Status valid = check_user(access, name, user); !valid) return valid;
   for (const auto& [id, token] : access.tokens)
     if (Status valid = check_token(access, id, token); !valid) return valid;
+  for (const auto& entry : access.revocations)
+    if (Status valid = check_key_fingerprint(entry.first); !valid) return valid;
   return {};
 }
 

@@ -20,6 +20,7 @@ inline constexpr std::string_view all_buckets = "*";
 inline constexpr std::string_view admin_name = "admin";
 inline constexpr std::size_t token_id_size = 16;
 inline constexpr std::size_t token_digest_size = 32;
+inline constexpr std::size_t key_fingerprint_size = 64;
 
 Verbs all_verbs();
 std::string_view verb_name(Verb verb);
@@ -39,6 +40,7 @@ Status check_access_name(std::string_view kind, std::string_view name);
 Status check_role(std::string_view name, const Role& role);
 Status check_user(const AccessState& access, std::string_view name, const User& user);
 Status check_token(const AccessState& access, std::string_view id, const AccessToken& token);
+Status check_key_fingerprint(std::string_view fingerprint);
 /// All of the above, for every entry.
 Status check_access(const AccessState& access);
 

@@ -33,6 +33,8 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (joins != nullptr && !joins->key.empty()) kind.level = 2;
   const auto* const sets = std::get_if<SetBucket>(&command.body);
   if (sets != nullptr && sets->properties.conflicts == Conflicts::strong) kind.level = 2;
+  const auto* const access = std::get_if<ChangeAccess>(&command.body);
+  if (access != nullptr && !access->revocations.empty()) kind.level = 3;
   if (level >= kind.level) return {};
   return Error{ErrorCode::unsupported, "the cluster is at feature level " + std::to_string(level) +
                                            ", and this needs " + std::to_string(kind.level) +

@@ -204,7 +204,8 @@ void state_fields(Io& io, Value& state) {
   io.number(state.feature_level);
   io.sequence(state.audit, StateLimits::audit, [&io](auto& entry) { audit_fields(io, entry); });
   closing_fields(io, state.closing);
-  const bool backed_up = state.last_backup.has_value();
+  const bool revokes = !state.access.revocations.empty();
+  const bool backed_up = revokes || state.last_backup.has_value();
   const bool sharded = backed_up || state.era != 0 || !state.strong.empty();
   const bool has_access = sharded || state.access.revision != 0;
   const bool keyed = has_access || !state.node_keys.empty();
@@ -228,6 +229,7 @@ void state_fields(Io& io, Value& state) {
   io.later(backed_up, [&] {
     io.optional(state.last_backup, [&io](auto& backup) { backup_record_fields(io, backup); });
   });
+  io.later(revokes, [&] { revocations_fields(io, state.access); });
 }
 
 Error damaged(const std::string& why) {

@@ -6,6 +6,8 @@
 #include "net/os/secret_file.hpp"
 
 #include <algorithm>
+#include <memory>
+#include <mutex>
 #include <utility>
 
 namespace ouro::cli {
@@ -22,7 +24,7 @@ std::string flag_or_variable(const std::string& flag, const char* variable) {
 /// The token in `text`, which `origin` names in errors.
 Result<std::string> parse_bearer_token(std::string_view text, const std::string& origin) {
   constexpr std::string_view blanks = " \t\r\n";
-  constexpr std::size_t size_max = 4096;
+  constexpr std::size_t size_max = 8192;
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
   text = text.substr(0, text.find_last_not_of(blanks) + 1);
   const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
@@ -31,26 +33,52 @@ Result<std::string> parse_bearer_token(std::string_view text, const std::string&
   return std::string(text);
 }
 
+Result<std::string> read_token_file(const std::string& path) {
+  const Result<std::string> text = net::read_secret_file(path, "token file");
+  if (!text) return bad_connection_flag(text.error().message);
+  return parse_bearer_token(*text, "the token file " + path);
+}
+
+/// Follows a token file that a platform renews. Reading it each time notices every way of replacing
+/// it, and costs little next to a request. Thread-safe.
+class FollowedToken {
+ public:
+  FollowedToken(std::string path, std::string token)
+      : path_(std::move(path)), token_(std::move(token)) {}
+
+  /// The last valid contents: the file may be missing or empty while it is replaced.
+  std::string current() {
+    const std::lock_guard lock(mutex_);
+    if (Result<std::string> read = read_token_file(path_)) token_ = *std::move(read);
+    return token_;
+  }
+
+ private:
+  const std::string path_;
+  std::mutex mutex_;
+  std::string token_;
+};
+
 /// --token-file, then OURO_TOKEN, then OURO_TOKEN_FILE.
 Status load_token(const ConnectionFlags& flags, Connection& connection) {
   const std::string variable = flags.token_file.empty() ? environment("OURO_TOKEN") : "";
-  Result<std::string> token = std::string();
-  if (!variable.empty()) {
-    token = parse_bearer_token(variable, "OURO_TOKEN");
-  } else {
+  if (variable.empty())
     connection.token_file = flag_or_variable(flags.token_file, "OURO_TOKEN_FILE");
-    if (connection.token_file.empty()) return {};
-    const Result<std::string> text = net::read_secret_file(connection.token_file, "token file");
-    if (!text) return bad_connection_flag(text.error().message);
-    token = parse_bearer_token(*text, "the token file " + connection.token_file);
-  }
+  const std::string& path = connection.token_file;
+  if (variable.empty() && path.empty()) return {};
+  const Result<std::string> token =
+      path.empty() ? parse_bearer_token(variable, "OURO_TOKEN") : read_token_file(path);
   if (!token) return token.error();
-  connection.credentials.token = *std::move(token);
+  connection.credentials.token = *token;
+  if (!path.empty())
+    connection.credentials.current_token = [file = std::make_shared<FollowedToken>(path, *token)] {
+      return file->current();
+    };
   return {};
 }
 
 Status check_tls_files(const client::Credentials& credentials) {
-  const auto& [ca_file, cert_file, key_file, token] = credentials;
+  const auto& [ca_file, cert_file, key_file, token, current_token] = credentials;
   if (cert_file.empty() && !key_file.empty())
     return bad_connection_flag("--client-key-file needs --client-cert-file");
   Result<std::string> read = std::string();

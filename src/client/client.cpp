@@ -133,13 +133,28 @@ Result<Answer> Client::post(const std::string& target, std::string document,
 }
 
 Result<Answer> Client::ask(net::HttpClientRequest request) {
-  const bool reads = request.method == "GET";
-  Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is specified"};
   const auto authorizes = [](const auto& field) {
     return same_field_name(field.first, "Authorization");
   };
-  if (!credentials_.token.empty() && std::ranges::none_of(request.fields, authorizes))
-    request.fields.emplace_back("Authorization", "Bearer " + credentials_.token);
+  if (credentials_.token.empty() || std::ranges::any_of(request.fields, authorizes))
+    return ask_nodes(request);
+  const auto authorization = [this] {
+    return "Bearer " +
+           (credentials_.current_token ? credentials_.current_token() : credentials_.token);
+  };
+  std::string& sent = request.fields.emplace_back("Authorization", authorization()).second;
+  Result<Answer> answer = ask_nodes(request);
+  if (!answer || answer->status != 401) return answer;
+  // The token may have been replaced while the request waited. A 401 means that it had no effect.
+  std::string renewed = authorization();
+  if (renewed == sent) return answer;
+  sent = std::move(renewed);
+  return ask_nodes(request);
+}
+
+Result<Answer> Client::ask_nodes(net::HttpClientRequest& request) {
+  const bool reads = request.method == "GET";
+  Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is specified"};
   const net::HttpClientTls tls{credentials_.ca_file, credentials_.cert_file, credentials_.key_file};
   for (const Endpoint& node : nodes_) {
     request.tls = node.tls ? std::optional(tls) : std::nullopt;

@@ -83,6 +83,7 @@ class Client {
 
  private:
   Result<Answer> ask(net::HttpClientRequest request);
+  Result<Answer> ask_nodes(net::HttpClientRequest& request);
 
   std::vector<Endpoint> nodes_;
   Credentials credentials_;

@@ -1,6 +1,7 @@
 // What a client needs to verify a node and to authenticate to it.
 #pragma once
 
+#include <functional>
 #include <string>
 
 namespace ouro::client {
@@ -11,6 +12,9 @@ struct Credentials {
   std::string cert_file{};  ///< A client certificate, followed by its chain. May be empty.
   std::string key_file{};   ///< Its private key. Empty: the key is in `cert_file`.
   std::string token{};      ///< Sent as a bearer token to the client's own endpoints. May be empty.
+  /// If set, Client sends what this returns instead of `token`. It is called for each request, on
+  /// any thread.
+  std::function<std::string()> current_token{};
 };
 
 }  // namespace ouro::client

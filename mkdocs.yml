@@ -40,6 +40,7 @@ nav:
       - operating/cluster.md
       - security.md
       - operating/access-control.md
+      - operating/identity.md
       - operating/encryption.md
       - operating/proxies.md
       - operating/restarts.md

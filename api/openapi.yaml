@@ -1045,13 +1045,42 @@ paths:
         "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/revocations:
+    get:
+      operationId: get_revocations
+      tags: [auth]
+      summary: List the revoked keys of client certificates
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Revocations" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/auth/revocations/{id}:
+    parameters: [{ name: id, in: path, required: true, schema: { type: string }, description: "The SHA-256 of the certificate's SubjectPublicKeyInfo, as 64 lower-case hexadecimal digits." }]
+    put:
+      operationId: put_revocation
+      tags: [auth]
+      summary: Revoke the client certificates that have this key
+      description: Needs feature level 3.
+      responses:
+        "200": { description: It was revoked before., content: { application/json: { schema: { $ref: "#/components/schemas/Revocation" } } } }
+        "201": { description: Revoked., content: { application/json: { schema: { $ref: "#/components/schemas/Revocation" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_revocation
+      tags: [auth]
+      summary: Accept a revoked key again
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessChange" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/auth/status:
     get: { operationId: get_access_status, tags: [auth], summary: "Get each node's mode, revision and count of anonymous requests", responses: *nodes }
   /v1/auth/export:
     get:
       operationId: export_access
       tags: [auth]
-      summary: Get all users and stored roles, without tokens
+      summary: Get all users, stored roles and revoked keys, without tokens
       responses:
         "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/AccessPolicy" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1136,8 +1165,8 @@ paths:
 
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: A token from POST /v1/auth/tokens. }
-    certificate: { type: mutualTLS, description: The common name of the certificate is the user's name. }
+    token: { type: http, scheme: bearer, description: "A token from POST /v1/auth/tokens, or a JWT of the configured issuer." }
+    certificate: { type: mutualTLS, description: "The user is the certificate's common name, or follows from the setting certificate_users." }
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, example: users, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }
     key: { name: key, in: path, required: true, schema: { type: string }, example: ann, description: "The rest of the path, including slashes. It is percent-decoded once and must then be 1 to 4096 bytes long. It is empty if, and only if, the query has the parameter key." }
@@ -1259,7 +1288,21 @@ components:
     Roles: { type: object, required: [roles], properties: { roles: &roles { type: array, items: { $ref: "#/components/schemas/Role" } } } }
     Users: { type: object, required: [users], properties: { users: &users { type: array, items: { $ref: "#/components/schemas/User" } } } }
     Tokens: { type: object, required: [tokens], properties: { tokens: { type: array, items: { $ref: "#/components/schemas/Token" } } } }
-    AccessPolicy: { type: object, properties: { roles: *roles, users: *users } }
+    KeyFingerprint: { type: string, pattern: "^[0-9a-f]{64}$" }
+    Revocation:
+      type: object
+      required: [id, revoked]
+      properties:
+        id: { $ref: "#/components/schemas/KeyFingerprint" }
+        revoked: { $ref: "#/components/schemas/Time" }
+        pending: { $ref: "#/components/schemas/Pending" }
+    Revocations: { type: object, required: [revocations], properties: { revocations: { type: array, items: { $ref: "#/components/schemas/Revocation" } } } }
+    AccessPolicy:
+      type: object
+      properties:
+        roles: *roles
+        users: *users
+        revoked_keys: { type: array, items: { $ref: "#/components/schemas/KeyFingerprint" }, description: "An import adds them first, as a change of their own." }
     AccessChange:
       type: object
       required: [pending]
@@ -1281,7 +1324,8 @@ components:
       properties:
         mode: { enum: ["off", permissive, required] }
         user: { type: [string, "null"] }
-        via: { enum: [token, certificate, anonymous] }
+        via: { enum: [token, jwt, certificate, anonymous] }
+        certificate_key: { $ref: "#/components/schemas/KeyFingerprint" }
         token_id: { $ref: "#/components/schemas/Hex16" }
         expires: { $ref: "#/components/schemas/Time" }
         roles: { type: array, items: { type: string } }

@@ -25,6 +25,10 @@ struct HttpPeer {
   /// The common name of the verified client certificate; empty if there is none. The server closes
   /// the connection when that certificate expires or its CA is no longer trusted.
   std::string certificate_name{};
+  /// Its subject alternative names, as "URI:..." and "DNS:..." in lower case. Neither these nor the
+  /// common name are set for a node's certificate.
+  std::vector<std::string> certificate_sans{};
+  std::string certificate_key{};  ///< The fingerprint of its public key.
 };
 
 /// A request's line and header fields, all views of the connection's buffer. Valid until the

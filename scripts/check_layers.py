@@ -37,7 +37,7 @@ LAYERS = {
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",), (WIRE,)),
     "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
-                          ((r"token", ("openssl/",)),)),
+                          ((r"token|public_key", ("openssl/",)), JSON)),
     "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
                      ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
     "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/", "ouro/sdk/"),

@@ -39,8 +39,10 @@ HttpConnection::HttpConnection(std::shared_ptr<HttpConnections> shared, Stream s
       linger_left_(linger_bytes_max) {
   index_ = shared_->open.size();
   shared_->open.push_back(this);
-  if (peer_.tls && stream_.tls()->identity())
-    peer_.certificate_name = stream_.tls()->identity()->user;
+  if (peer_.tls && stream_.tls()->identity()) {
+    const TlsIdentity& client = *stream_.tls()->identity();
+    peer_ = {std::move(peer_.address), true, client.user, client.sans, client.key};
+  }
   error_code ignored;  // a connection that is broken already fails its first read
   stream_.socket().non_blocking(true, ignored);
   stream_.socket().set_option(asio::ip::tcp::no_delay(true), ignored);

@@ -155,4 +155,13 @@ Result<KeyPair> issue_client_certificate(const Authority& authority, const std::
   return issue_leaf(authority, user, lifetime, {{NID_ext_key_usage, "clientAuth"}});
 }
 
+Result<std::string> leaf_key_fingerprint(const PemFile& file) {
+  const Result<openssl::Certificates> chain = openssl::parse_certificates(file.text, file.name);
+  if (!chain) return chain.error();
+  if ((X509_get_extension_flags(chain->front().get()) & EXFLAG_CA) != 0)
+    return Error{ErrorCode::invalid_argument,
+                 file.name + " is the certificate of a CA: remove it from client_ca_file instead"};
+  return openssl::key_fingerprint(chain->front().get());
+}
+
 }  // namespace ouro::net

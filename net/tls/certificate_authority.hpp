@@ -41,4 +41,7 @@ Result<KeyPair> issue_node_certificate(const Authority& authority, const std::st
 Result<KeyPair> issue_client_certificate(const Authority& authority, const std::string& user,
                                          std::chrono::seconds lifetime);
 
+/// The fingerprint of the key of the first certificate in `file`, which must not be a CA's.
+Result<std::string> leaf_key_fingerprint(const PemFile& file);
+
 }  // namespace ouro::net

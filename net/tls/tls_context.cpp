@@ -41,19 +41,44 @@ Validity first_to_expire(const openssl::Certificates& certificates) {
   return first;
 }
 
-bool has_matching_san(const X509* certificate, const std::string& patterns) {
+struct San {
+  SanType type;
+  std::string text;
+};
+
+std::vector<San> sans_of(const X509* certificate) {
   const std::unique_ptr<GENERAL_NAMES, openssl::Deleter<GENERAL_NAMES_free>> names(
       static_cast<GENERAL_NAMES*>(
           X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<San> sans;
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
     if (name->type != GEN_DNS && name->type != GEN_URI) continue;
-    const std::string_view text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.ia5)),
-                                static_cast<std::size_t>(ASN1_STRING_length(name->d.ia5)));
-    if (san_matches(patterns, name->type == GEN_DNS ? SanType::dns : SanType::uri, text))
-      return true;
+    std::string text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.ia5)),
+                     static_cast<std::size_t>(ASN1_STRING_length(name->d.ia5)));
+    sans.push_back({name->type == GEN_DNS ? SanType::dns : SanType::uri, std::move(text)});
   }
-  return false;
+  return sans;
+}
+
+bool has_matching_san(const X509* certificate, const std::string& patterns) {
+  return std::ranges::any_of(sans_of(certificate), [&patterns](const San& san) {
+    return san_matches(patterns, san.type, san.text);
+  });
+}
+
+/// None if they exceed the bound, because a part of them could name another user than all do.
+std::vector<std::string> client_sans(const X509* certificate) {
+  constexpr std::size_t client_sans_bytes_max = 4096;
+  std::vector<std::string> names;
+  std::size_t bytes = 0;
+  for (San& san : sans_of(certificate)) {
+    for (char& c : san.text)
+      if (san.type == SanType::dns && c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    bytes += names.emplace_back((san.type == SanType::dns ? "DNS:" : "URI:") + san.text).size();
+    if (bytes > client_sans_bytes_max) return {};
+  }
+  return names;
 }
 
 // Compares keys, because a CA may have several certificates.
@@ -263,7 +288,10 @@ std::optional<TlsIdentity> TlsContext::identity_of(ssl_st* connection) const {
   if (sk_X509_num(chain) <= 0) return std::nullopt;
   const X509* const leaf = sk_X509_value(chain, 0);
   TlsIdentity identity;
-  if (!impl_->is_node(chain)) identity.user = openssl::common_name(leaf);
+  if (!impl_->is_node(chain)) {
+    identity.user = openssl::common_name(leaf);
+    identity.sans = client_sans(leaf);
+  }
   identity.key = openssl::key_fingerprint(leaf);
   identity.not_after = std::numeric_limits<std::int64_t>::max();
   for (int i = 0; i < sk_X509_num(chain); ++i)

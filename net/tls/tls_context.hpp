@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 struct ssl_st;
 
@@ -45,9 +46,10 @@ struct Validity {
 
 /// The verified certificate of the other side.
 struct TlsIdentity {
-  std::string user;            ///< Its common name; empty for a node certificate.
-  std::string key;             ///< The fingerprint of its public key.
-  std::int64_t not_after = 0;  ///< The earliest in its chain.
+  std::string user;                 ///< Its common name; empty for a node certificate.
+  std::string key;                  ///< The fingerprint of its public key.
+  std::int64_t not_after = 0;       ///< The earliest in its chain.
+  std::vector<std::string> sans{};  ///< See HttpPeer::certificate_sans.
 };
 
 /// Immutable and thread-safe. A reload makes a new one. Sessions are never resumed, so every

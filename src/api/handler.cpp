@@ -147,7 +147,9 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
     const Asked asked = this->asked(head);
     const Caller refused = caller ? *caller : Caller(gate_, route, nullptr);
     gate_->record_refusal({refused, head, asked.request_id}, *problem);
-    return problem_response(*problem, asked);
+    HttpResponse refusal = problem_response(*problem, asked);
+    refusal.close = gate_->has_revoked_certificate(head);  // a new connection may have a new one
+    return refusal;
   }
   if (route == nullptr || !announces_body(head)) return std::nullopt;
   Checked<Named> named = Named();

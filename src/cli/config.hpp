@@ -55,6 +55,11 @@ struct Config {
   std::string admin_token_file;
   std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
   std::size_t auth_max_staleness_seconds = 0;
+  std::string
+      certificate_users;  ///< For this and the next three lines see cli/identity_config.hpp.
+  std::string jwt_issuer, jwt_audience, jwt_jwks, jwt_jwks_ca_file, jwt_jwks_token_file;
+  std::string jwt_user_claim = "sub", jwt_users;
+  std::string jwt_role_claim = "groups", jwt_roles;
   std::string audit_dir;
   std::size_t audit_max_mib = 256;
   std::vector<std::string> audit_buckets;

@@ -9,6 +9,7 @@ cli_units = {
     'config.cpp',
     'connection.cpp',
     'data_directory.cpp',
+    'identity_config.cpp',
     'log.cpp',
     'master_keys.cpp',
     'otlp_json.cpp',
@@ -37,6 +38,7 @@ cli_units = {
   'cli_commands': files(
     'commands/access_commands.cpp',
     'commands/bench.cpp',
+    'commands/certificate_commands.cpp',
     'commands/command_doc.cpp',
     'commands/command_set.cpp',
     'commands/completion.cpp',

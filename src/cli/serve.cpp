@@ -6,6 +6,7 @@
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/identity_config.hpp"
 #include "cli/log.hpp"
 #include "cli/master_keys.hpp"
 #include "cli/process.hpp"
@@ -82,6 +83,7 @@ node::NodeConfig node_config(const Config& config) {
   if (config.background_priority == "recovery")
     made.background_priority = kv::BackgroundPriority::recovery;
   made.access = access_settings(config);
+  made.identity = *identity_settings(config);  // settle_config() has checked them
   made.settings = settings_json(config);
   made.slow_request = std::chrono::milliseconds(config.slow_request_ms);
   return made;

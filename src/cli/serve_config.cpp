@@ -1,3 +1,4 @@
+#include "cli/identity_config.hpp"
 #include "cli/serve.hpp"
 #include "cli/settings.hpp"
 #include "cli/tls/tls_settings.hpp"
@@ -70,6 +71,7 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   const Status settled = settle_addresses(*config);
   if (const Status secured = settle_security(*config, file_exists); !secured)
     return secured.error();
+  if (const auto identity = identity_settings(*config); !identity) return identity.error();
   if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
   if (!settled) return settled.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();

@@ -1,5 +1,6 @@
 #include "cli/settings.hpp"
 
+#include "cli/identity_config.hpp"
 #include "cli/secret_command.hpp"
 #include "cli/span_export.hpp"
 #include "cli/tls/tls_settings.hpp"
@@ -358,6 +359,7 @@ std::span<const Setting> settings() {
   static const std::vector<Setting> all = [] {
     std::vector<Setting> joined(table.begin(), table.end());
     joined.insert(joined.end(), tls_settings().begin(), tls_settings().end());
+    joined.insert(joined.end(), identity_table().begin(), identity_table().end());
     return joined;
   }();
   return all;

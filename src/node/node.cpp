@@ -230,7 +230,7 @@ class Node::Impl {
   Task<void> change_here(NodeConfig config) {
     administration_->set_rate(pace_limits(config), world_.loop_count());
     scrub_->set_rate(config.scrub_bytes_per_second);
-    co_await access_->change(config.access);
+    co_await access_->change(config);
     const Shard::Terms terms{config.http_names, pace_limits(config), config.slow_request,
                              config.query_plus_literal};
     for (const auto& shard : shards_) {
@@ -245,7 +245,7 @@ class Node::Impl {
   Status build_shards(kv::HomeMap map) {
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
-                                      identity_->node},
+                                      identity_->node, time_->clock(0)},
                     config_);
     strong_.emplace(StrongSupervisor::Parts{world_, storage_, config_, control_->metadata(),
                                             *administration_, identity_->node, *time_,

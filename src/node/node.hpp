@@ -31,6 +31,10 @@
 #include <string>
 #include <vector>
 
+namespace ouro::security {
+struct IdentitySettings;
+}  // namespace ouro::security
+
 namespace ouro::strong {
 class Admin;
 struct Report;
@@ -107,6 +111,7 @@ struct NodeConfig {
   SpanSink* spans = nullptr;  ///< Where traces go; null: nowhere. Outlives the node.
 
   security::AccessSettings access{};
+  std::shared_ptr<const security::IdentitySettings> identity{};  ///< Null: the defaults.
 
   /// What GET /v1/config tells of this node: a JSON object.
   std::string settings = "{}";

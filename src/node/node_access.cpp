@@ -3,8 +3,10 @@
 #include "api/access/access_json.hpp"
 #include "api/http/audit_record.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
+#include "kv/model/cluster_clock.hpp"
 #include "node/control.hpp"
 #include "runtime/reply.hpp"
+#include "security/jose_json.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -50,7 +52,21 @@ security::AccessKeeper::Parts keeper_parts(const NodeAccess::Parts& parts,
           system_table,
           catch_up,
           warn,
-          enrolled};
+          enrolled,
+          [&time = parts.time] { return time.span().steady; }};
+}
+
+security::IdentitySettings identity_settings_of(const NodeConfig& config) {
+  return config.identity != nullptr ? *config.identity : security::IdentitySettings();
+}
+
+void log_jwks(const security::Trust& trust) {
+  if (trust.problem.empty())
+    spdlog::info(R"(msg="JWT keys loaded" keys={} from={:?})", trust.keys->size(),
+                 trust.settings.jwks.location);
+  else
+    spdlog::warn(R"(msg="cannot load the JWT keys; any previous ones stay" why={:?})",
+                 trust.problem);
 }
 
 }  // namespace
@@ -60,7 +76,11 @@ NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
       audit_lane_(parts.world.make_lane("audit")),
       control_({parts.administration, parts.self, parts.world.files(), *audit_lane_},
                with_audit_directory(config)),
-      keeper_(keeper_parts(parts, control_)) {}
+      keeper_(keeper_parts(parts, control_)),
+      first_identity_(identity_settings_of(config)),
+      jwks_(loop_.executor(),
+            {control_.identity, loop_.clock(),
+             [&world = parts.world] { return world.make_lane("jwks"); }, log_jwks}) {}
 
 NodeAccess::~NodeAccess() { audit_lane_.reset(); }
 
@@ -83,18 +103,29 @@ Task<Status> NodeAccess::start() { return on_executor(loop_.executor(), start_he
 
 Task<Status> NodeAccess::start_here() {
   const Status started = keeper_.start();
-  if (started) co_await keeper_.settle();
+  if (!started) co_return started;
+  jwks_.configure(std::move(first_identity_));
+  co_await keeper_.settle();
+  co_await jwks_.settle();
   co_return started;
 }
 
-Task<void> NodeAccess::change(security::AccessSettings settings) {
-  return on_executor(loop_.executor(), keeper_.configure(std::move(settings)));
+Task<void> NodeAccess::change(const NodeConfig& config) {
+  return on_executor(loop_.executor(), change_here(config.access, identity_settings_of(config)));
+}
+
+Task<void> NodeAccess::change_here(security::AccessSettings access,
+                                   security::IdentitySettings identity) {
+  jwks_.configure(std::move(identity));
+  co_await jwks_.settle();
+  co_await keeper_.configure(std::move(access));
 }
 
 Task<void> NodeAccess::close() { return on_executor(loop_.executor(), close_here()); }
 
 Task<void> NodeAccess::close_here() {
   co_await keeper_.close();
+  co_await jwks_.close();
   Clock& clock = loop_.clock();
   const Instant deadline = clock.now() + audit_flush_timeout;
   while ((control_.change_log.busy() || control_.access_log.busy()) && clock.now() < deadline)

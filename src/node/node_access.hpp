@@ -5,12 +5,17 @@
 #include "runtime/world.hpp"
 #include "security/access_control.hpp"
 #include "security/access_keeper.hpp"
+#include "security/jwks_keeper.hpp"
 
 #include <memory>
 #include <string>
 
 namespace ouro::api {
 class NodeDocuments;
+}
+
+namespace ouro::kv {
+class ClusterClock;
 }
 
 namespace ouro::node {
@@ -29,6 +34,7 @@ class NodeAccess {
     cluster::Administration& administration;
     Storage& storage;
     NodeId self{};
+    const kv::ClusterClock& time;  ///< The clock of `loop`.
   };
   NodeAccess(Parts parts, const NodeConfig& config);
   ~NodeAccess();
@@ -39,12 +45,13 @@ class NodeAccess {
 
   /// Returns once the grants are loaded and the admin token is enrolled, or that has failed once.
   Task<Status> start();
-  Task<void> change(security::AccessSettings settings);
+  Task<void> change(const NodeConfig& config);
   /// Stops the background work and writes out the audit log.
   Task<void> close();
 
  private:
   Task<Status> start_here();
+  Task<void> change_here(security::AccessSettings access, security::IdentitySettings identity);
   Task<void> close_here();
   Task<std::string> status(std::string awaited_revision);
 
@@ -52,6 +59,8 @@ class NodeAccess {
   std::unique_ptr<Lane> audit_lane_;
   security::AccessControl control_;
   security::AccessKeeper keeper_;
+  security::IdentitySettings first_identity_;
+  security::JwksKeeper jwks_;
 };
 
 }  // namespace ouro::node

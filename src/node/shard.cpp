@@ -203,7 +203,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                                       &parts_.strong->admin(index),
                                                       time_state},
                                         parts_.unsent_bytes);
-  gate = std::make_shared<api::AccessGate>(*parts_.access, loop.clock());
+  gate = std::make_shared<api::AccessGate>(
+      *parts_.access, loop.clock(),
+      [&clock = parts_.time.clock(index)] { return clock.span().latest; });
   http->set_gate(gate.get());
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);

@@ -6,6 +6,7 @@
 #include "cluster/administration.hpp"
 #include "runtime/clock.hpp"
 #include "security/audit_log.hpp"
+#include "security/identity_trust.hpp"
 #include "security/rate_limiter.hpp"
 #include "security/settings.hpp"
 
@@ -65,6 +66,8 @@ class AccessControl {
 
   /// The limiter that all loops use for the user. A different rate starts a new one.
   std::shared_ptr<RateLimiter> limiter_for(const std::string& user, std::uint32_t per_second);
+
+  IdentityTrust identity;
 
   // For AccessKeeper:
   /// `wake` is called on any thread after request_confirmation(). Set it before requests arrive.

@@ -24,6 +24,7 @@ constexpr Duration keeper_poll = 2ms;
 constexpr Duration leader_timeout = 1s;
 constexpr Duration enrollment_timeout = 3s;
 constexpr Duration confirmation_interval_max = 5s;
+constexpr Duration expiry_interval = 5s;
 
 }  // namespace
 
@@ -103,7 +104,7 @@ Task<void> AccessKeeper::keep_current() {
       co_await enroll();
       settled_ = true;
     }
-    co_await delete_expired();
+    if (clock_.now() >= next_expiry_) co_await delete_expired();
     requested = parts_.control.take_request();
     if (requested || closing_) continue;
     const bool idle = parts_.control.mode() == AuthMode::off;
@@ -169,11 +170,12 @@ Task<void> AccessKeeper::enroll() {
   if (applied && applied->changed) parts_.enrolled(applied->what);
 }
 
-// Every node refuses an expired token by its own clock. Deleting it makes that final, whatever the
-// clocks do later.
+// Every node rejects an expired token at once. Deleting it makes that final, so it waits for a time
+// that no clock error can have produced.
 Task<void> AccessKeeper::delete_expired() {
+  next_expiry_ = clock_.now() + expiry_interval;
   const std::shared_ptr<const cluster::State> state = parts_.control.state();
-  const WallTime now = clock_.wall();
+  const WallTime now = parts_.steady_time();
   const bool due = std::ranges::any_of(state->access.tokens, [now](const auto& entry) {
     return entry.second.expires != 0 && entry.second.expires <= now;
   });
@@ -184,7 +186,7 @@ Task<void> AccessKeeper::delete_expired() {
   change.expired_until = now;
   Task<Result<cluster::Applied>> proposed = parts_.administration.carry_out(
       std::move(change), "token expiry", clock_.now() + leader_timeout);
-  static_cast<void>(co_await std::move(proposed));  // the next tick tries again
+  static_cast<void>(co_await std::move(proposed));  // the next round tries again
 }
 
 Task<void> AccessKeeper::keep_stored() {

@@ -31,6 +31,8 @@ class AccessKeeper {
     std::function<Task<Status>(Instant deadline)> catch_up;
     std::function<void(const std::string&)> warn;
     std::function<void(const std::string& what)> enrolled;  ///< This node enrolled a token.
+    /// The only time by which anything may be deleted (kv::TimeSpan::steady); 0: there is none.
+    std::function<WallTime()> steady_time;
   };
   explicit AccessKeeper(Parts parts);
 
@@ -63,6 +65,7 @@ class AccessKeeper {
   Epoch stored_ = 0;
   Instant next_confirmation_{};
   Instant next_enrollment_{};
+  Instant next_expiry_{};
   std::string warned_;
   bool confirmed_ = false;  // at least once in this run
   bool settled_ = false;

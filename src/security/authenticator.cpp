@@ -1,9 +1,11 @@
 #include "security/authenticator.hpp"
 
 #include "cluster/state/access_rules.hpp"
+#include "runtime/http.hpp"
 #include "security/access_control.hpp"
 #include "security/token.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -15,17 +17,62 @@ bool has_expired(WallTime expires, const Clock& clock) {
   return expires != 0 && clock.wall() >= expires;
 }
 
+Authentication not_authenticated(std::string_view reason,
+                                 Rejection::Kind kind = Rejection::Kind::invalid) {
+  return {nullptr, {kind, reason}};
+}
+
+std::string user_of_certificate(const HttpPeer& peer, const NameMap& rules) {
+  if (rules.empty()) return peer.certificate_name;
+  std::vector<std::string> names = peer.certificate_sans;
+  names.push_back("CN:" + peer.certificate_name);
+  return rules.map(names);
+}
+
 }  // namespace
+
+std::vector<std::string> roles_of(const cluster::AccessState& access, const Principal& principal) {
+  std::vector<std::string> roles;
+  if (const auto user = access.users.find(principal.user); user != access.users.end())
+    roles = user->second.roles;
+  if (principal.jwt == nullptr) return roles;
+  for (const std::string& role : principal.jwt->roles)
+    if (cluster::find_role(access, role) != nullptr && std::ranges::count(roles, role) == 0)
+      roles.push_back(role);
+  return roles;
+}
+
+Authenticator::Authenticator(AccessControl& control)
+    : control_(control), verifier_(control.identity) {}
 
 std::shared_ptr<const cluster::State> Authenticator::refresh() {
   std::shared_ptr<const cluster::State> state = control_.state();
-  if (state->access.revision != revision_ || cached_prefixes_ > cached_prefixes_max) {
-    revision_ = state->access.revision;
+  const std::uint64_t trust_version = control_.identity.version();
+  const bool full = cached_prefixes_ > cached_prefixes_max;
+  if (state->access.revision == revision_ && trust_version == trust_version_ && !full) return state;
+  revision_ = state->access.revision;
+  trust_version_ = trust_version;
+  tokens_.clear();
+  users_.clear();
+  certificates_.clear();
+  jwts_.clear();
+  if (full || state->access.roles.identity() != roles_) {
+    roles_ = state->access.roles.identity();
+    grants_.clear();
     cached_prefixes_ = 0;
-    tokens_.clear();
-    users_.clear();
   }
   return state;
+}
+
+std::shared_ptr<const GrantSet> Authenticator::compiled(const cluster::AccessState& access,
+                                                        std::vector<std::string> roles) {
+  std::ranges::sort(roles);
+  std::shared_ptr<const GrantSet>& grants = grants_[roles];
+  if (grants != nullptr) return grants;
+  cached_prefixes_ += roles.size();
+  grants = std::make_shared<const GrantSet>(grants_of(access, cluster::User{std::move(roles)}));
+  cached_prefixes_ += grants->size();
+  return grants;
 }
 
 std::shared_ptr<const Principal> Authenticator::user_of(const cluster::AccessState& access,
@@ -35,22 +82,73 @@ std::shared_ptr<const Principal> Authenticator::user_of(const cluster::AccessSta
   if (user == access.users.end()) return nullptr;
   auto principal = std::make_shared<Principal>();
   principal->user = user->first;
-  principal->grants = std::make_shared<const GrantSet>(grants_of(access, user->second));
+  principal->grants = compiled(access, user->second.roles);
   if (user->second.rate_limit != 0)
     principal->limiter = control_.limiter_for(user->first, user->second.rate_limit);
-  cached_prefixes_ += principal->grants->size();
   users_.emplace(user->first, principal);
   return principal;
 }
 
-std::shared_ptr<const Principal> Authenticator::by_name(std::string_view user) {
+Authentication Authenticator::by_certificate(const HttpPeer& peer) {
   const std::shared_ptr<const cluster::State> state = refresh();
-  return user_of(state->access, user);
+  if (const auto cached = certificates_.find(peer.certificate_key); cached != certificates_.end()) {
+    // Certificates with different names may share a key.
+    const HttpPeer& known = *cached->second->certificate;
+    if (known.certificate_name == peer.certificate_name &&
+        known.certificate_sans == peer.certificate_sans)
+      return {cached->second};
+  }
+  if (state->access.revocations.contains(peer.certificate_key))
+    return not_authenticated("the key of the client certificate was revoked");
+  const std::shared_ptr<const Trust> trust = control_.identity.current();
+  const NameMap& rules = trust->settings.certificate_users;
+  const auto user = user_of(state->access, user_of_certificate(peer, rules));
+  if (user == nullptr)
+    return not_authenticated(
+        rules.empty() ? "there is no user with the common name of the client certificate"
+                      : "certificate_users maps the client certificate to no existing user",
+        Rejection::Kind::unrecognized);
+  auto principal = std::make_shared<Principal>(*user);
+  principal->certificate = std::make_shared<const HttpPeer>(peer);
+  if (certificates_.size() >= cached_credentials_max) certificates_.clear();
+  certificates_[peer.certificate_key] = principal;
+  return {std::move(principal)};
+}
+
+Authentication Authenticator::by_bearer(std::string_view text, std::string_view source,
+                                        const Clock& clock) {
+  if (!text.starts_with(token_prefix))
+    return by_jwt(verifier_.verify(text, source.substr(0, source.rfind(':')), clock));
+  return {by_token(text, clock),
+          {Rejection::Kind::invalid,
+           "the token is not valid: it is malformed, unknown, expired or revoked"}};
+}
+
+Authentication Authenticator::by_jwt(const JwtVerdict& verdict) {
+  const std::shared_ptr<const VerifiedJwt>& jwt = verdict.jwt;
+  if (jwt == nullptr) return {nullptr, verdict.rejection};
+  if (jwt->user.empty())
+    return not_authenticated("the JWT is valid, but jwt_users maps it to no user");
+  const std::shared_ptr<const cluster::State> state = refresh();
+  const auto cached = jwts_.find(jwt->digest);
+  if (cached != jwts_.end() && cached->second->jwt == jwt) return {cached->second};
+  const std::shared_ptr<const Principal> user = user_of(state->access, jwt->user);
+  auto principal = std::make_shared<Principal>(user != nullptr ? *user : Principal());
+  principal->user = jwt->user;
+  principal->expires = jwt->expires;
+  principal->jwt = jwt;
+  std::vector<std::string> roles = roles_of(state->access, *principal);
+  if (user == nullptr && roles.empty())
+    return not_authenticated(
+        "the JWT is valid, but its user does not exist and jwt_roles maps it to no existing role");
+  principal->grants = compiled(state->access, std::move(roles));
+  if (jwts_.size() >= cached_credentials_max) jwts_.clear();
+  jwts_[jwt->digest] = principal;
+  return {std::move(principal)};
 }
 
 std::shared_ptr<const Principal> Authenticator::by_token(std::string_view text,
                                                          const Clock& clock) {
-  if (!text.starts_with(token_prefix)) return nullptr;
   const std::shared_ptr<const cluster::State> state = refresh();
   const auto cached = tokens_.find(text.substr(token_prefix.size(), cluster::token_id_size));
   if (cached != tokens_.end()) {
@@ -95,13 +193,20 @@ bool Authenticator::is_ahead(std::string_view text) const {
   return parts->epoch > state->epoch && !state->access.tokens.contains(parts->id);
 }
 
-Standing Authenticator::standing(const Principal& principal, const Clock& clock) {
+std::shared_ptr<const Principal> Authenticator::renewed(const Principal& principal,
+                                                        const Clock& clock) {
+  if (principal.jwt != nullptr)
+    return by_jwt(verifier_.verify_again(*principal.jwt, clock)).principal;
+  if (principal.certificate != nullptr) return by_certificate(*principal.certificate).principal;
   const std::shared_ptr<const cluster::State> state = refresh();
-  const bool revoked =
-      !principal.token_id.empty() && !state->access.tokens.contains(principal.token_id);
-  if (revoked || has_expired(principal.expires, clock)) return Standing::credentials_invalid;
-  const std::shared_ptr<const Principal> now = user_of(state->access, principal.user);
-  if (now == nullptr) return Standing::credentials_invalid;
+  const bool valid =
+      state->access.tokens.contains(principal.token_id) && !has_expired(principal.expires, clock);
+  return valid ? user_of(state->access, principal.user) : nullptr;
+}
+
+Standing Authenticator::standing(const Principal& principal, const Clock& clock) {
+  const std::shared_ptr<const Principal> now = renewed(principal, clock);
+  if (now == nullptr || now->user != principal.user) return Standing::credentials_invalid;
   const bool intact = now->grants == principal.grants || now->grants->covers(*principal.grants);
   return intact ? Standing::intact : Standing::grants_reduced;
 }

@@ -5,7 +5,12 @@ security = declare_dependency(
     'audit_log.cpp',
     'authenticator.cpp',
     'grant_set.cpp',
+    'jose_json.cpp',
+    'jwks_keeper.cpp',
+    'jwt_verifier.cpp',
+    'name_map.cpp',
+    'public_key.cpp',
     'rate_limiter.cpp',
     'token.cpp',
-    dependencies: [cluster, fmt, libcrypto], override_options: no_unity.get('security', [])),
+    dependencies: [cluster, fmt, json, libcrypto], override_options: no_unity.get('security', [])),
   dependencies: cluster)

@@ -197,6 +197,19 @@ TEST_CASE("a client certificate names a user, and a bad token is not forgiven fo
   CHECK(node.send("wrong", HttpMethod::get, "/v1/kv/b/t1/k", "", &known).status == 401);
 }
 
+TEST_CASE("users with the same roles share their grants, also after a new token") {
+  Secured node;
+  security::Authenticator authenticator(node.control);
+  const auto grants_of = [&](const std::string& user) {
+    return authenticator.by_certificate({"10.0.0.7:1", true, user}).principal->grants;
+  };
+  const auto compiled = grants_of("reader");
+  node.add_user("second", "reader");
+  CHECK(grants_of("second") == compiled);
+  node.set_role("reader", {});
+  CHECK(grants_of("second")->verbs().empty());
+}
+
 TEST_CASE("the key, range or prefix that is executed is the one that is authorized") {
   Secured node;
   for (const char* const target :

@@ -129,7 +129,7 @@ class Roles(Users, ClusterTest):
                 self.assertIn(b"event: end", stream.read())
                 self.assertIn(poll.result().status, (401, 403))
         wait_until(lambda: self.admin.ask("GET", f"/v1/auth/tokens/{token['id']}").status == 404, 30,
-                   "the expired token is deleted")
+                   "the expired token is hidden")
 
     def test_an_operator_sees_no_key_name(self):
         operator = self.as_user(self.add_user("olga", role="operator")["token"])

@@ -3,6 +3,7 @@
 #include "kv/model/placed.hpp"
 #include "kv/scan/list_cursor.hpp"
 #include "runtime/http_deferral.hpp"
+#include "sim/clock_faults.hpp"
 #include "sim/run.hpp"
 #include "tests/node/access_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
@@ -13,6 +14,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,6 +30,7 @@ constexpr NodeId n1{1}, n2{2}, n3{3};
 struct Sent {
   HttpMethod method = HttpMethod::get;
   std::string target, token, body{}, context{};
+  const HttpPeer* peer = nullptr;
 };
 
 /// Status 0: the node did not respond.
@@ -45,7 +48,8 @@ Task<Received> exchange(HttpHandler& handler, Clock& clock, Sent sent) {
   HttpRequest request;
   request.head.method = sent.method;
   request.head.target = sent.target;
-  request.head.fields.emplace_back("Authorization", authorization);
+  request.head.peer = sent.peer;
+  if (!sent.token.empty()) request.head.fields.emplace_back("Authorization", authorization);
   if (!sent.context.empty()) request.head.fields.emplace_back("Ouro-Context", sent.context);
   request.head.content_length = sent.body.size();
   request.body = SharedBytes(std::move(sent.body));
@@ -112,6 +116,12 @@ struct SecureCluster {
   }
   Received get(NodeId at, const std::string& token, const std::string& key) {
     return send(at, {HttpMethod::get, "/v1/kv/b/" + key + "?r=1&timeout=200", token});
+  }
+
+  std::vector<sim::WallClock*> clocks() {
+    std::vector<sim::WallClock*> all;
+    for (const NodeId node : world.nodes()) all.push_back(&world.machine(node).wall());
+    return all;
   }
 
   SimCluster world;
@@ -215,6 +225,64 @@ TEST_CASE("a revocation survives a power loss on a node that restarts alone") {
   CHECK(c.get(n3, kept, "a").served());
 }
 
+TEST_CASE("a revoked certificate is rejected by every node, also after a power loss or a join") {
+  SecureCluster c;
+  c.add_user("u", {"a"});
+  const HttpPeer revoked{"10.0.0.7:1", true, "u", {}, std::string(64, 'a')};
+  const HttpPeer kept{"10.0.0.7:1", true, "u", {}, std::string(64, 'b')};
+  const auto status = [&c](NodeId at, const HttpPeer& peer) {
+    return c.send(at, {HttpMethod::get, "/v1/auth/whoami", "", "", "", &peer}).status;
+  };
+  CHECK(status(n3, revoked) == 200);
+  const std::string target = "/v1/auth/revocations/" + revoked.certificate_key;
+  CHECK(c.as_admin(n1, HttpMethod::put, target).document().at("pending").empty());
+  for (const NodeId node : {n1, n2, n3}) CHECK(status(node, revoked) == 401);
+  for (const NodeId node : {n1, n2, n3}) c.world.power_loss(node, sim::CrashPolicy());
+  c.world.start(n3);
+  REQUIRE(c.world.wait(60s, [&] { return c.world.ready(n3); }));
+  CHECK(status(n3, revoked) == 401);
+  for (const NodeId node : {n1, n2}) c.world.start(node);
+  const NodeId joined = c.world.add();
+  c.await_all();
+  CHECK(status(joined, revoked) == 401);
+  CHECK(status(joined, kept) == 200);
+}
+
+TEST_CASE("clocks that are ahead for less than two minutes hide a token but do not delete it") {
+  for (const unsigned nodes : {1U, 3U}) {
+    CAPTURE(nodes);
+    SecureCluster c(1, nodes);
+    c.add_user("u", {"a"});
+    const auto issue = [&c](unsigned ttl) {
+      const std::string body = json{{"user", "u"}, {"ttl", ttl}}.dump();
+      const Received issued = c.as_admin(n1, HttpMethod::post, "/v1/auth/tokens", body);
+      return issued.document().at("token").get<std::string>();
+    };
+    const std::string lasting = issue(3600), brief = issue(1);
+    c.world.scheduler().run_for(150s);
+    CHECK_FALSE(c.world.state(n1)->access.tokens.contains(brief.substr(5, 16)));
+    for (sim::WallClock* const clock : c.clocks()) clock->jump(24h);
+    c.world.scheduler().run_for(110s);
+    CHECK(c.get(n1, lasting, "a").status == 401);
+    for (sim::WallClock* const clock : c.clocks()) clock->jump(-24h);
+    c.world.scheduler().run_for(10s);
+    CHECK(c.get(n1, lasting, "a").served());
+  }
+}
+
+TEST_CASE("a token that is created while the clocks are set back gets its whole TTL") {
+  SecureCluster c;
+  c.add_user("u", {"a"});
+  c.world.scheduler().run_for(150s);
+  for (sim::WallClock* const clock : c.clocks()) clock->jump(-24h);
+  c.world.scheduler().run_for(10s);
+  const Received issued =
+      c.as_admin(n1, HttpMethod::post, "/v1/auth/tokens", R"({"user":"u","ttl":3600})");
+  for (sim::WallClock* const clock : c.clocks()) clock->jump(24h);
+  c.world.scheduler().run_for(10s);
+  CHECK(c.get(n1, issued.document().at("token").get<std::string>(), "a").served());
+}
+
 TEST_CASE("a forged cursor or context reaches no key outside the grant") {
   SecureCluster c;
   const std::string token = c.add_user("u", {"m"});
@@ -264,6 +332,14 @@ TEST_CASE("grants and revocations hold while nodes crash and networks part", "[a
     AccessWorkload workload(c.world, seed, staleness);
     sim::NemesisOptions trouble;
     trouble.max_down = 1 + seed % 3;
+    // The nemesis leaves clocks wrong for longer than a token or value is promised to survive.
+    std::optional<sim::ClockFaults> clock_errors;
+    if (seed % 4 < 2) {
+      for (int i = 0; i < 4; ++i)
+        REQUIRE(sim::run(c.world.scheduler(), sim::outside, workload.issue_expiring(), 10min));
+      trouble.never = {sim::Trouble::clock};
+      clock_errors.emplace(c.world.scheduler(), c.clocks(), seed);
+    }
     sim::Nemesis nemesis(c.world.scheduler(), c.world.network(), c.world, c.world.nodes(), seed,
                          trouble);
     SeededRandom pauses(~seed);
@@ -272,6 +348,7 @@ TEST_CASE("grants and revocations hold while nodes crash and networks part", "[a
       c.world.scheduler().run_for(std::chrono::milliseconds(pauses.below(150)));
     }
     nemesis.heal();
+    if (clock_errors) clock_errors->heal();
     c.world.scheduler().run_for(15s);
     c.world.add();
     c.await_all();

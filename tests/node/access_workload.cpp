@@ -66,7 +66,11 @@ Task<void> AccessWorkload::step() {
   if (choice > 2) static_cast<void>(co_await probe(at, token, prefix()));
 }
 
-Task<void> AccessWorkload::issue(NodeId at, std::string user) {
+Task<void> AccessWorkload::issue_expiring() {
+  return issue(cluster_.nodes()[random_.below(cluster_.nodes().size())], "u", true);
+}
+
+Task<void> AccessWorkload::issue(NodeId at, std::string user, bool expires) {
   if (!users_[user].exists) {
     co_await change_role(at, user);
     const std::string roles = R"({"roles":[")" + user + R"("]})";
@@ -74,10 +78,10 @@ Task<void> AccessWorkload::issue(NodeId at, std::string user) {
     if (!was_acknowledged(created)) co_return;
     users_[user].exists = true;
   }
-  const std::string wish = R"({"user":")" + user + R"("})";
+  const std::string wish = R"({"user":")" + user + (expires ? R"(","ttl":3600})" : R"("})");
   const auto issued = co_await administer(at, "POST", "tokens", wish);
   if (!was_acknowledged(issued)) co_return;
-  tokens_.push_back({enclosed_text(issued.body, R"("token":")", '"'), user});
+  tokens_.push_back({enclosed_text(issued.body, R"("token":")", '"'), user, expires});
   const std::vector<NodeId> machines = cluster_.nodes();
   for (const NodeId machine : machines)
     static_cast<void>(co_await probe(machine, tokens_.back(), prefix()));
@@ -139,8 +143,8 @@ Task<unsigned> AccessWorkload::probe(NodeId at, const Token& token, std::string 
   const bool beyond_bound =
       token.revoked_at && staleness_ != Duration() && began > *token.revoked_at + staleness_;
   const bool revoked = token.revoked_on.contains(at) || beyond_bound;
-  const bool right =
-      decision == 401 ? token.doubtful : !revoked && is_possible(at, token, key, decision == 200);
+  const bool right = decision == 401 ? token.doubtful || token.expires
+                                     : !revoked && is_possible(at, token, key, decision == 200);
   if (!right)
     wrong_.push_back(fmt::format("machine {} decided {} on key {} for the {} token {} at {} ms",
                                  to_integer(at), decision, key, revoked ? "revoked" : "valid",
@@ -158,7 +162,8 @@ Task<void> AccessWorkload::compare_nodes() {
         decisions.insert(decision);
       }
       if (token.revoked_at) decisions.insert(401);
-      if (decisions.size() != 1 || decisions.contains(0))
+      if (decisions.size() != 1 || decisions.contains(0) ||
+          (decisions.contains(401) && !token.doubtful))
         wrong_.push_back("after healing, the nodes do not all decide correctly on token " +
                          token_id_of(token.text));
     }

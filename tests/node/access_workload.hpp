@@ -25,6 +25,9 @@ class AccessWorkload {
 
   /// One operation. Steps must not overlap.
   Task<void> step();
+  /// Issues a token with a TTL of an hour, while all clocks are right. A wrong clock may hide it
+  /// later, but it must work when they are right again, as a value would.
+  Task<void> issue_expiring();
   /// After healing: every node decides, and all agree. Returns what is wrong or was before.
   std::vector<std::string> verify();
 
@@ -35,6 +38,7 @@ class AccessWorkload {
   using Prefixes = std::set<std::string>;
   struct Token {
     std::string text, user;
+    bool expires = false;
     bool doubtful = false;  // a revocation was sent
     std::optional<Instant> revoked_at{};
     std::set<NodeId> revoked_on{};
@@ -50,7 +54,7 @@ class AccessWorkload {
                                        consistency::RestRequest request);
   Task<consistency::RestResponse> administer(NodeId at, std::string method, std::string target,
                                              std::string body);
-  Task<void> issue(NodeId at, std::string user);
+  Task<void> issue(NodeId at, std::string user, bool expires = false);
   Task<void> revoke(NodeId at, Token& token);
   Task<void> change_role(NodeId at, std::string name);
   /// Returns the decision, or 0 if the node made none.

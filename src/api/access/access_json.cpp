@@ -2,8 +2,10 @@
 
 #include "api/http/json_parts.hpp"
 #include "cluster/state/access_rules.hpp"
+#include "runtime/http.hpp"
 #include "security/access_control.hpp"
 #include "security/authenticator.hpp"
+#include "security/jose_json.hpp"
 
 #include <array>
 #include <chrono>
@@ -45,6 +47,10 @@ Json token_object(std::string_view id, const cluster::AccessToken& token) {
   Json object{{"id", id}, {"user", token.user}, {"created", rfc3339(token.created)}};
   if (token.expires != 0) object["expires"] = rfc3339(token.expires);
   return object;
+}
+
+Json revocation_object(std::string_view key, const cluster::Revocation& revocation) {
+  return {{"id", key}, {"revoked", rfc3339(revocation.revoked)}};
 }
 
 Json role_array(const cluster::AccessState& access, bool with_builtin) {
@@ -113,15 +119,33 @@ std::string users_json(const cluster::AccessState& access) {
   return dump_json(Json{{"users", user_array(access)}});
 }
 
-std::string tokens_json(const cluster::AccessState& access, std::string_view user) {
+bool is_expired(const cluster::AccessToken& token, WallTime now) {
+  return token.expires != 0 && token.expires <= now;
+}
+
+std::string tokens_json(const cluster::AccessState& access, std::string_view user, WallTime now) {
   Json tokens = Json::array();
   for (const auto& [id, token] : access.tokens)
-    if (user.empty() || token.user == user) tokens.push_back(token_object(id, token));
+    if ((user.empty() || token.user == user) && !is_expired(token, now))
+      tokens.push_back(token_object(id, token));
   return dump_json(Json{{"tokens", std::move(tokens)}});
 }
 
+std::string revocation_json(std::string_view key, const cluster::Revocation& revocation) {
+  return dump_json(revocation_object(key, revocation));
+}
+
+std::string revocations_json(const cluster::AccessState& access) {
+  Json all = Json::array();
+  for (const auto& [key, revocation] : access.revocations)
+    all.push_back(revocation_object(key, revocation));
+  return dump_json(Json{{"revocations", std::move(all)}});
+}
+
 std::string access_export_json(const cluster::AccessState& access) {
-  return dump_json(Json{{"roles", role_array(access, false)}, {"users", user_array(access)}});
+  Json document{{"roles", role_array(access, false)}, {"users", user_array(access)}};
+  for (const auto& entry : access.revocations) document["revoked_keys"].push_back(entry.first);
+  return dump_json(document);
 }
 
 std::string with_pending(std::string_view document, const std::vector<std::string>& nodes) {
@@ -137,11 +161,14 @@ std::string whoami_json(const cluster::AccessState& access, security::AuthMode m
   cluster::User user{{std::string(cluster::admin_name)}};
   if (!caller.user().empty()) {
     document["user"] = principal->user;
-    document["via"] = principal->token_id.empty() ? "certificate" : "token";
+    document["via"] = principal->certificate ? "certificate" : principal->jwt ? "jwt" : "token";
+    if (principal->certificate)
+      document["certificate_key"] = principal->certificate->certificate_key;
     if (!principal->token_id.empty()) document["token_id"] = principal->token_id;
     if (principal->expires != 0) document["expires"] = rfc3339(principal->expires);
     user =
         access.users.contains(principal->user) ? access.users.at(principal->user) : cluster::User();
+    user.roles = security::roles_of(access, *principal);
   }
   const Verbs verbs = principal != nullptr ? principal->grants->verbs() : cluster::all_verbs();
   std::vector<cluster::Grant> grants = security::grants_of(access, user);
@@ -179,6 +206,10 @@ std::string access_status_json(const security::AccessControl& control, Epoch rev
     document["grants"] = freshness.at(static_cast<std::size_t>(control.freshness(now)));
   if (const Instant confirmed = control.confirmed_at(); confirmed != Instant::min())
     document["confirmed_seconds_ago"] = std::chrono::duration<double>(now - confirmed).count();
+  const std::shared_ptr<const security::Trust> trust = control.identity.current();
+  if (!trust->settings.jwt.issuer.empty())
+    document["jwks_keys"] = trust->keys != nullptr ? trust->keys->size() : 0;
+  if (!trust->problem.empty()) document["jwks_error"] = trust->problem;
   document["anonymous_requests"] = control.counters.anonymous.value();
   document["audit_dropped"] = control.change_log.dropped() + control.access_log.dropped();
   for (const security::AuditLog* const log : {&control.access_log, &control.change_log})

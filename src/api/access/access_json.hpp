@@ -26,9 +26,13 @@ std::string token_json(std::string_view id, const cluster::AccessToken& token,
 /// With the built-in roles.
 std::string roles_json(const cluster::AccessState& access);
 std::string users_json(const cluster::AccessState& access);
+/// An expired token is hidden until it is deleted.
+bool is_expired(const cluster::AccessToken& token, WallTime now);
 /// Those of `user`, or all if it is empty.
-std::string tokens_json(const cluster::AccessState& access, std::string_view user);
-/// Stored roles and users: the body of POST /v1/auth/import.
+std::string tokens_json(const cluster::AccessState& access, std::string_view user, WallTime now);
+std::string revocation_json(std::string_view key, const cluster::Revocation& revocation);
+std::string revocations_json(const cluster::AccessState& access);
+/// Stored roles, users and revoked keys: the body of POST /v1/auth/import.
 std::string access_export_json(const cluster::AccessState& access);
 
 /// Adds "pending" to the JSON object `document`.

@@ -150,6 +150,9 @@ Checked<cluster::ChangeAccess> parse_access_import(std::string_view body) {
       entry.fail("a user is listed twice");
     if (auto problem = entry.problem()) return *std::move(problem);
   }
+  if (reader.has("revoked_keys"))
+    for (std::string& key : read_strings(reader, "revoked_keys"))
+      change.revocations.emplace(std::move(key), cluster::Revocation());
   if (auto problem = reader.problem()) return *std::move(problem);
   return change;
 }

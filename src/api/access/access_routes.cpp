@@ -135,6 +135,20 @@ Task<HttpResponse> delete_entry(Call call, cluster::ChangeAccess change, std::st
                                        200);
 }
 
+/// The largest policy and the most revocations do not fit into one command. The revocations go
+/// first, so that no imported user is ever open to a revoked certificate.
+Task<HttpResponse> import_in_steps(Call call, cluster::ChangeAccess change, std::string document) {
+  if (!change.revocations.empty()) {
+    cluster::ChangeAccess first;
+    first.revocations.swap(change.revocations);
+    for (auto& entry : first.revocations) entry.second->revoked = call.services.clock.wall();
+    const Checked<AccessChanged> revoked = co_await change_access(call, std::move(first));
+    if (!revoked) co_return problem_response(revoked.error(), call.asked);
+  }
+  co_return co_await respond_to_change(std::move(call), std::move(change), std::move(document),
+                                       200);
+}
+
 }  // namespace
 
 HttpResponse get_whoami(const Call& call) {
@@ -225,14 +239,16 @@ Task<HttpResponse> delete_user(Call call) {
 }
 
 HttpResponse get_tokens(const Call& call) {
-  return json_response(call.asked, tokens_json(call.services.administration.state()->access,
-                                               query_value(call, "user")));
+  return json_response(call.asked,
+                       tokens_json(call.services.administration.state()->access,
+                                   query_value(call, "user"), call.services.clock.wall()));
 }
 
 HttpResponse get_token(const Call& call) {
   const auto state = call.services.administration.state();
   const auto token = state->access.tokens.find(call.name.key);
-  if (token == state->access.tokens.end()) return no_such_entry(call, "token");
+  if (token == state->access.tokens.end() || is_expired(token->second, call.services.clock.wall()))
+    return no_such_entry(call, "token");
   return json_response(call.asked, token_json(token->first, token->second));
 }
 
@@ -246,8 +262,10 @@ Task<HttpResponse> create_token(Call call) {
   const std::string id(security::parse_token(stem)->id);
   cluster::AccessToken token{request->user, security::secure_digest(stem),
                              call.services.clock.wall()};
+  const AccessGate* const gate = call.caller.gate();
   if (request->ttl_seconds != 0)
-    token.expires = token.created + request->ttl_seconds * microseconds;
+    token.expires =
+        (gate != nullptr ? gate->ttl_start() : token.created) + request->ttl_seconds * microseconds;
   cluster::ChangeAccess change;
   change.tokens[id] = token;
   const Checked<AccessChanged> changed = co_await change_access(call, std::move(change));
@@ -260,6 +278,36 @@ Task<HttpResponse> revoke_token(Call call) {
   cluster::ChangeAccess change;
   change.tokens[call.name.key] = std::nullopt;
   return delete_entry(std::move(call), std::move(change), "token");
+}
+
+HttpResponse get_revocations(const Call& call) {
+  return json_response(call.asked, revocations_json(call.services.administration.state()->access));
+}
+
+Task<HttpResponse> put_revocation(Call call) {
+  const std::string key = call.name.key;
+  if (const Status valid = cluster::check_key_fingerprint(key); !valid)
+    return refuse_change(access_problem(valid.error()), call.asked);
+  const auto state = call.services.administration.state();
+  if (std::ranges::any_of(state->node_keys,
+                          [&key](const auto& node) { return node.second == key; }))
+    return refuse_change(access_problem({ErrorCode::invalid_argument,
+                                         "this is a node's key, which never identifies a user: "
+                                         "to ban it, remove the node from the cluster"}),
+                         call.asked);
+  const bool exists = state->access.revocations.contains(key);
+  const cluster::Revocation revocation =
+      exists ? state->access.revocations.at(key) : cluster::Revocation{call.services.clock.wall()};
+  cluster::ChangeAccess change;
+  change.revocations[key] = revocation;
+  return respond_to_change(std::move(call), std::move(change), revocation_json(key, revocation),
+                           exists ? 200 : 201);
+}
+
+Task<HttpResponse> delete_revocation(Call call) {
+  cluster::ChangeAccess change;
+  change.revocations[call.name.key] = std::nullopt;
+  return delete_entry(std::move(call), std::move(change), "revocation");
 }
 
 Task<HttpResponse> get_access_status(Call call) {
@@ -283,7 +331,7 @@ Task<HttpResponse> import_access(Call call) {
   if (!tried) return refuse_change(access_problem(tried.error()), call.asked);
   std::string document = "{\"roles\":" + std::to_string(change->roles.size()) +
                          ",\"users\":" + std::to_string(change->users.size()) + "}";
-  return respond_to_change(std::move(call), *std::move(change), std::move(document), 200);
+  return import_in_steps(std::move(call), *std::move(change), std::move(document));
 }
 
 }  // namespace ouro::api

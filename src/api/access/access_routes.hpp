@@ -23,6 +23,10 @@ HttpResponse get_token(const Call& call);
 Task<HttpResponse> create_token(Call call);
 Task<HttpResponse> revoke_token(Call call);
 
+HttpResponse get_revocations(const Call& call);
+Task<HttpResponse> put_revocation(Call call);
+Task<HttpResponse> delete_revocation(Call call);
+
 Task<HttpResponse> get_access_status(Call call);
 HttpResponse export_access(const Call& call);
 Task<HttpResponse> import_access(Call call);

@@ -46,15 +46,16 @@ bool is_open_to(const HttpHead& head, const Route* route) {
   return route->permission.scope == Permission::Scope::anyone;
 }
 
+bool has_client_certificate(const HttpHead& head) {
+  return head.peer != nullptr &&
+         (!head.peer->certificate_name.empty() || !head.peer->certificate_sans.empty());
+}
+
 Problem unauthenticated(std::string detail) { return {401, "unauthenticated", std::move(detail)}; }
 
 Problem credentials_missing() {
   return unauthenticated(
       "authentication is required: send Authorization: Bearer TOKEN, or a client certificate");
-}
-
-Problem token_invalid() {
-  return unauthenticated("the token is not valid: it is malformed, unknown, expired or revoked");
 }
 
 Problem auth_unavailable(std::string detail) {
@@ -89,27 +90,36 @@ Checked<Caller> AccessGate::authenticate(const HttpHead& head, const Route* rout
   if (mode == AuthMode::off || is_open_to(head, route)) return Caller(this, route, nullptr);
   const bool permissive = mode == AuthMode::permissive;
   const AuthorizationField field = authorization_of(head);
+  const std::string_view source = head.peer != nullptr ? head.peer->address : std::string_view();
   // Clients that worked without authentication may send credentials that are meant for a proxy.
-  const bool has_token =
-      permissive ? field.token.starts_with(security::token_prefix) : field.count > 0;
-  const bool has_certificate = head.peer != nullptr && !head.peer->certificate_name.empty();
-  std::shared_ptr<const security::Principal> principal;
-  if (has_token && field.count == 1) principal = authenticator_.by_token(field.token, clock_);
-  if (!has_token && has_certificate)
-    principal = authenticator_.by_name(head.peer->certificate_name);
-  if (permissive && !has_token && principal == nullptr)
-    return Caller(this, route, authenticator_.anonymous());
-  if (!has_token && !has_certificate) return credentials_missing();
+  const auto is_ignored = [permissive](const security::Authentication& outcome) {
+    return permissive && outcome.principal == nullptr &&
+           outcome.rejection.kind == security::Rejection::Kind::unrecognized;
+  };
+  security::Authentication outcome{nullptr, {security::Rejection::Kind::unrecognized}};
+  if (!field.token.empty()) outcome = authenticator_.by_bearer(field.token, source, clock_);
+  const bool has_token = field.count > 0 && !is_ignored(outcome);
+  const bool uses_certificate = !has_token && has_client_certificate(head);
+  if (uses_certificate) outcome = authenticator_.by_certificate(*head.peer);
+  if (is_ignored(outcome)) return Caller(this, route, authenticator_.anonymous());
+  if (!has_token && !uses_certificate) return credentials_missing();
   if (auto problem = problem_with_grants(route)) return *std::move(problem);
-  if (principal != nullptr) return Caller(this, route, std::move(principal));
-  if (!has_token)
-    return unauthenticated("there is no user with the common name of the client certificate");
-  if (field.count > 1) return unauthenticated("the Authorization header is given twice");
-  if (field.token.empty()) return credentials_missing();
-  if (!awaits_token(head, received)) return token_invalid();
+  if (has_token && field.count > 1)
+    return unauthenticated("the Authorization header is given twice");
+  if (outcome.principal != nullptr) return Caller(this, route, std::move(outcome.principal));
+  if (has_token && field.token.empty()) return credentials_missing();
+  std::string reason(outcome.rejection.reason);
+  if (outcome.rejection.kind == security::Rejection::Kind::undecided)
+    return auth_unavailable(std::move(reason));
+  if (!awaits_token(head, received)) return unauthenticated(std::move(reason));
   return auth_unavailable(
       "the token is newer than this node's metadata, or belongs to another cluster: retry, or use "
       "another node");
+}
+
+bool AccessGate::has_revoked_certificate(const HttpHead& head) const {
+  return head.peer != nullptr &&
+         control_.state()->access.revocations.contains(head.peer->certificate_key);
 }
 
 bool AccessGate::awaits_token(const HttpHead& head, Instant received) const {

@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace ouro::api {
 
@@ -30,16 +31,26 @@ struct AccessWatchList {
 /// For use on its loop only. Borrows its arguments.
 class AccessGate {
  public:
-  AccessGate(security::AccessControl& control, Clock& clock)
-      : control_(control), clock_(clock), authenticator_(control) {}
+  /// `latest_time` is kv::TimeSpan::latest; without it, the clock is taken to be exact.
+  AccessGate(security::AccessControl& control, Clock& clock,
+             std::function<WallTime()> latest_time = nullptr)
+      : control_(control),
+        clock_(clock),
+        latest_time_(std::move(latest_time)),
+        authenticator_(control) {}
 
   bool enabled() const { return control_.mode() != security::AuthMode::off; }
   security::AccessControl& control() const { return control_; }
   const Clock& clock() const { return clock_; }
+  /// When the TTL of a new token starts, so that it does not expire too soon if a clock is wrong.
+  WallTime ttl_start() const { return latest_time_ ? latest_time_() : clock_.wall(); }
 
   /// `route` is null if the request has none. `received` is when it arrived. Problems:
   /// unauthenticated (401), auth_unavailable (503). Records nothing: see record_refusal().
   Checked<Caller> authenticate(const HttpHead& head, const Route* route, Instant received);
+
+  /// Whether the request's connection has a certificate whose key was revoked.
+  bool has_revoked_certificate(const HttpHead& head) const;
 
   /// Whether the request's token may be one that this node has yet to learn of.
   bool awaits_token(const HttpHead& head, Instant received) const;
@@ -70,6 +81,7 @@ class AccessGate {
 
   security::AccessControl& control_;
   Clock& clock_;
+  std::function<WallTime()> latest_time_;
   security::Authenticator authenticator_;
   std::shared_ptr<AccessWatchList> watches_ = std::make_shared<AccessWatchList>();
   Instant next_sweep_ = Instant::min();

@@ -37,6 +37,7 @@ void put_audit_request(std::string& line, const AuditedRequest& request) {
   if (head.peer != nullptr) {
     put_audit_text(line, "source", head.peer->address);
     put_audit_text(line, "certificate", head.peer->certificate_name);
+    put_audit_text(line, "certificate_key", head.peer->certificate_key);
   }
   put_audit_text(line, "request_id", request.request_id);
   put_audit_text(line, "method", head.method_name.substr(0, method_max));

@@ -105,7 +105,7 @@ std::string whoami_text(const Json& document) {
   AccessRows rows{{"user", user.is_null() ? "-" : user.get<std::string>()},
                   {"mode", document.value("mode", "")},
                   {"via", document.value("via", "")}};
-  for (const char* const name : {"token_id", "expires"})
+  for (const char* const name : {"token_id", "certificate_key", "expires"})
     if (document.contains(name)) rows.push_back({name, document.value(name, "")});
   rows.push_back({"roles", comma_list(document.at("roles"))});
   for (const Json& grant : document.at("grants")) rows.push_back({"grant", grant_text(grant)});
@@ -118,19 +118,6 @@ std::string access_status_table(const Json& document) {
         return AccessRows{{node.value("mode", ""), node.at("revision").dump(),
                            node.value("grants", "-"), node.at("anonymous_requests").dump()}};
       });
-}
-
-void warn_of_pending(const Json& response) {
-  if (response.at("pending").empty()) return;
-  say("warning: these nodes have not applied the change, and will when they reconnect: " +
-      comma_list(response.at("pending")));
-}
-
-int send_access_change(const Reach& reach, const Request& request, const std::string& outcome) {
-  return ask_and_print(reach, request, [&outcome](const Json& response) {
-    warn_of_pending(response);
-    return escaped(outcome) + "\n";
-  });
 }
 
 Request json_request(std::string method, std::string target, const Json& body) {
@@ -437,9 +424,22 @@ void add_auth_commands(CLI::App& app, Chosen& chosen) {
 
 }  // namespace
 
+void warn_of_pending(const Json& response) {
+  if (response.at("pending").empty()) return;
+  say("warning: these nodes have not applied the change, and will when they reconnect: " +
+      comma_list(response.at("pending")));
+}
+
+int send_access_change(const Reach& reach, const Request& request, const std::string& outcome) {
+  return ask_and_print(reach, request, [&outcome](const Json& response) {
+    warn_of_pending(response);
+    return escaped(outcome) + "\n";
+  });
+}
+
 void add_access(CLI::App& app, Chosen& chosen) {
-  for (const auto add :
-       {add_user_commands, add_role_commands, add_token_commands, add_auth_commands})
+  for (const auto add : {add_user_commands, add_role_commands, add_token_commands,
+                         add_certificate_commands, add_auth_commands})
     add(app, chosen);
 }
 
@@ -454,6 +454,10 @@ std::vector<AccessFinding> access_findings(const Json& status) {
     if (node.value("grants", "current") != "current")
       findings.push_back({name + " refuses credentials, because its grants are not current",
                           "restore its connection to the metadata leader: ouro cluster status"});
+    if (node.contains("jwks_error"))
+      findings.push_back(
+          {name + " cannot load the keys of the JWT issuer: " + node.value("jwks_error", ""),
+           "restore access to jwt_jwks, or correct it and run ouro config reload"});
     if (node.contains("audit_error"))
       findings.push_back({name + " cannot write its audit log: " + node.value("audit_error", ""),
                           "free disk space, or correct audit_dir"});

@@ -1,4 +1,4 @@
-// `ouro role`, `ouro user`, `ouro token` and `ouro auth`.
+// `ouro role`, `ouro user`, `ouro token`, `ouro certificate` and `ouro auth`.
 #pragma once
 
 #include "cli/commands/command_set.hpp"
@@ -9,6 +9,12 @@
 namespace ouro::cli {
 
 void add_access(CLI::App& app, Chosen& chosen);
+void add_certificate_commands(CLI::App& app, Chosen& chosen);
+
+/// Warns of the nodes that the response to a change of access names as pending.
+void warn_of_pending(const Json& response);
+/// Sends a change of access, and prints `outcome` if it succeeds. Returns the exit code.
+int send_access_change(const Reach& reach, const Request& request, const std::string& outcome);
 
 struct AccessFinding {
   std::string what;

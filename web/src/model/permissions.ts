@@ -15,7 +15,7 @@ export interface Grant {
 export interface Identity {
   mode: 'off' | 'permissive' | 'required';
   user: string | null;
-  via?: 'token' | 'certificate' | 'anonymous';
+  via?: 'token' | 'jwt' | 'certificate' | 'anonymous';
   token_id?: string;
   roles?: string[];
   grants: Grant[];

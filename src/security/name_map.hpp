@@ -1,0 +1,50 @@
+// Rules that map the names in certificates and JWTs to the names of users and roles. Pure.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::security {
+
+/// A list of rules PATTERN=NAME. A `*` in a pattern matches one or more characters other than `/`,
+/// `:` and `*`; if the pattern begins with "DNS:", it also stays within one label. The stars of the
+/// name are replaced by those matches in order. A match must not contain the character that
+/// separates it from the next in the name, so a rule with stars in its name maps no two texts to
+/// the same name.
+class NameMap {
+ public:
+  static constexpr std::size_t rules_max = 256;
+
+  /// `rules` are separated by commas, and may be none. Error invalid_argument quotes the rule.
+  static Result<NameMap> parse(std::string_view rules);
+
+  bool empty() const { return rules_.empty(); }
+  /// Whether every pattern begins with one of `prefixes`.
+  bool has_only(std::span<const std::string_view> prefixes) const;
+
+  /// The name from the first rule that maps any of `texts` to a valid name. Empty if no rule does,
+  /// or if that rule maps them to different names.
+  std::string map(std::span<const std::string> texts) const;
+  std::string map(const std::string& text) const { return map(std::span(&text, 1)); }
+
+  bool operator==(const NameMap&) const = default;
+
+ private:
+  /// Each is the literal text before, between and after its stars.
+  struct Rule {
+    std::vector<std::string> pattern;
+    std::vector<std::string> name;
+
+    bool operator==(const Rule&) const = default;
+  };
+  static std::string apply(const Rule& rule, std::string_view text);
+
+  std::vector<Rule> rules_;
+};
+
+}  // namespace ouro::security

@@ -1,0 +1,53 @@
+#include "security/name_map.hpp"
+
+#include "tests/support/catch.hpp"
+
+#include <string>
+#include <vector>
+
+namespace ouro::security::name_map_test {
+namespace {
+
+std::string mapped(const std::string& rules, const std::vector<std::string>& texts) {
+  return NameMap::parse(rules).value().map(texts);
+}
+
+TEST_CASE("the stars of a name are replaced by what those of the pattern match") {
+  CHECK(mapped("system:serviceaccount:*:*=*.*", {"system:serviceaccount:prod:a.b"}) == "prod.a.b");
+  CHECK(mapped("*@example.com=*", {"ann.lee@example.com"}) == "ann.lee");
+  CHECK(mapped("auth0|*=auth0-*", {"auth0|123"}) == "auth0-123");
+  CHECK(mapped("repo:a/b:ref:*=ci", {"repo:a/b:ref:main"}) == "ci");
+  CHECK(mapped("a=b=c", {"a=b"}) == "c");
+}
+
+TEST_CASE("a pattern matches the whole text, and a star stays within its part") {
+  for (const char* const text : {"ann@example.com.evil", "@example.com", "a/b@example.com", ""})
+    CHECK(mapped("*@example.com=staff", {text}).empty());
+  CHECK(mapped("ns:prod=shop", {"ns:production", "xns:prod"}).empty());
+  CHECK(mapped("URI:spiffe://td/*=shop", {"URI:spiffe://td/a/b"}).empty());
+  CHECK(mapped("DNS:*.svc=shop", {"DNS:a.b.svc", "DNS:*.svc"}).empty());
+}
+
+TEST_CASE("a rule maps no two texts to the same name, and none to an invalid name") {
+  CHECK(mapped("*/*=*.*", {"a/b.c"}) == "a.b.c");
+  CHECK(mapped("*/*=*.*", {"a.b/c"}).empty());
+  CHECK(mapped("*=*", {"a b", ".a", std::string(65, 'a'), std::string("admin\0x", 7)}).empty());
+}
+
+TEST_CASE("the first rule that applies decides, unless it is ambiguous") {
+  CHECK(mapped("b-*=*,a-*=*", {"a-one", "b-two"}) == "two");
+  CHECK(mapped("a-*=same", {"a-one", "a-two"}) == "same");
+  CHECK(mapped("a-*=*,a-one=one", {"a-one", "a-two"}).empty());
+}
+
+TEST_CASE("a malformed rule is an error") {
+  for (const char* const rules : {"a", "=a", "a=", "a=b,", "a=b, c=d", "a=*", "*/*=*", "**=a",
+                                  "*/*=**", "a=b c", "DNS:*.Example=*"}) {
+    CAPTURE(rules);
+    CHECK(NameMap::parse(rules).has_error());
+  }
+  CHECK(NameMap::parse("").value().empty());
+}
+
+}  // namespace
+}  // namespace ouro::security::name_map_test

@@ -15,8 +15,8 @@ info:
     showed. Concurrent writes are kept as siblings. An arc is a partition of the ring.
 
     In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
-    Repr-Digest. A header that would change the meaning of a request, such as If-Match or Idempotency-Key, is rejected with
-    400 by operations that cannot obey it.
+    Repr-Digest. A header that would change the meaning of a request, such as If-Match, is rejected with 400 by operations
+    that cannot obey it. Administrative operations ignore Idempotency-Key, except for a POST to /v1/auth, /v1/backup or /v1/shards.
 
     A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
     the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.

@@ -27,6 +27,8 @@ constexpr std::string_view delete_headers =
     "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence";
 constexpr std::string_view add_headers =
     "Ouro-Context Idempotency-Key Ouro-TTL If-Match If-None-Match If-Fence";
+// The handler rejects all but the first if an operation would have to obey them.
+constexpr std::string_view batch_headers = "Idempotency-Key Ouro-Context Ouro-TTL Ouro-Meta-*";
 // Repeating a request that changes nothing is always safe.
 constexpr std::string_view query_headers = "Idempotency-Key";
 
@@ -50,7 +52,7 @@ constexpr std::array table{
     Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value, writing,
           kv::value_size_max, value_headers},
     Route{post, "/v1/batch", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
-          run_batch, "", batch_body_max, "Idempotency-Key"},
+          run_batch, "", batch_body_max, batch_headers},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
           "prefix since feed timeout values"},
 

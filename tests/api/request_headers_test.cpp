@@ -7,6 +7,10 @@
 #include "api/http/value_meta.hpp"
 #include "tests/api/bench.hpp"
 
+#include <algorithm>
+#include <array>
+#include <set>
+
 namespace ouro::api::request_headers_test {
 namespace {
 
@@ -51,17 +55,26 @@ void store_values(Bench& bench, std::size_t count, const std::string& meta = "")
   bench.coordinator.found = found;
 }
 
+bool is_about_keys(const Route& route) {
+  constexpr std::array<std::string_view, 6> stems{
+      "/v1/kv/", "/v1/batch", "/v1/txn/", "/v1/leases/", "/v1/locks/", "/v1/backup/records/"};
+  return std::ranges::any_of(stems, [&](auto stem) { return route.path.starts_with(stem); });
+}
+
 HttpResponse read_key(Bench& bench, HeaderList headers) {
   return bench.ask(HttpMethod::get, "/v1/kv/b/k", "", std::move(headers));
 }
 
 }  // namespace
 
-TEST_CASE("every route refuses the restricted headers that it does not list") {
+TEST_CASE("every route rejects the restricted headers that it can neither obey nor ignore") {
+  using Kind = RestrictedHeader::Kind;
   Bench bench;
   for (const Route& route : routes()) {
     for (const RestrictedHeader& header : restricted_headers()) {
-      const bool harmless = route.method == HttpMethod::get && !header.on_reads;
+      const bool harmless = (route.method == HttpMethod::get && !header.on_reads) ||
+                            header.kind == Kind::idempotency ||
+                            (header.kind == Kind::about_value && !is_about_keys(route));
       if (harmless || route.headers.find(header.name) != std::string_view::npos) continue;
       CAPTURE(route.path, header.name);
       const std::string code =
@@ -69,6 +82,35 @@ TEST_CASE("every route refuses the restricted headers that it does not list") {
       CHECK((code == "unsupported_field" || code == "cas_needs_strong"));
     }
   }
+  CHECK_FALSE((bench.coordinator.had_put || bench.coordinator.removed));
+}
+
+TEST_CASE("only a POST that release 0.1.0 did not have may reject an idempotency key") {
+  const std::set<std::string_view> newer{"/v1/leases/", "/v1/shards/", "/v1/backup/", "/v1/auth/"};
+  HttpHead head;
+  head.fields.emplace_back("Idempotency-Key", "1");
+  for (const Route& route : routes()) {
+    CAPTURE(route.path);
+    const bool rejects = problem_with_headers(head, route).has_value();
+    if (route.method != HttpMethod::post ||
+        !newer.contains(route.path.substr(0, route.path.find('/', 4) + 1)))
+      CHECK_FALSE(rejects);
+    else if (route.path == "/v1/auth/tokens" || route.path == "/v1/leases/{bucket}")
+      CHECK(rejects);
+  }
+}
+
+TEST_CASE("a batch rejects the headers that its writes would have to obey") {
+  Bench bench;
+  const auto code = [&bench](const std::string& op, std::string_view name) {
+    const std::string body = R"({"ops":[{"op":")" + op + R"(","bucket":"b","key":"k"}]})";
+    return problem_code(bench.ask(HttpMethod::post, "/v1/batch", body, {{name, "1"}}));
+  };
+  for (const char* const name : {"ouro-meta-a", "Ouro-TTL", "Ouro-Context"}) {
+    CHECK(code("put", name) == "unsupported_field");
+    CHECK(code("get", name).empty());
+  }
+  CHECK(code("delete", "Ouro-Context") == "unsupported_field");
   CHECK_FALSE((bench.coordinator.had_put || bench.coordinator.removed));
 }
 
@@ -86,7 +128,6 @@ TEST_CASE("conditions that cannot be promised are refused") {
   CHECK(code(HttpMethod::put, "/v1/kv/b/k", "Content-Range") == "unsupported_field");
   CHECK(code(HttpMethod::put, "/v1/kv/b/k", "Ouro-Fence") == "unsupported_field");
   CHECK(code(HttpMethod::del, "/v1/buckets/b", "if-match") == "unsupported_field");
-  CHECK(code(HttpMethod::post, "/v1/batch", "ouro-meta-a") == "unsupported_field");
   CHECK(code(HttpMethod::get, "/v1/buckets", "Idempotency-Key").empty());
 }
 
@@ -96,7 +137,8 @@ TEST_CASE("every route with a body checks its digest and its encoding") {
       {"Content-Digest", "sha-256=:LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=:"},
       {"Repr-Digest", "sha-256=:LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=:"},
       {"Digest", "SHA-256=LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ="},
-      {"Content-MD5", "XUFAKrxLKna5cZ2REBfFkg=="}};
+      {"Content-MD5", "XUFAKrxLKna5cZ2REBfFkg=="},
+      {"Content-MD5", "5d41402abc4b2a76b9719d911017c592"}};
   for (const Route& route : routes()) {
     if (route.body_max == 0) continue;
     CAPTURE(route.path);
@@ -159,18 +201,18 @@ TEST_CASE("the idempotency key of a batch names each write that has none of its 
   CHECK(send("once", R"(,"idempotency_key":"own")") == "own");
 }
 
-TEST_CASE("a batch refuses metadata that a header could not carry") {
+TEST_CASE("a batch rejects reserved metadata names, and values that are not strings") {
   Bench bench;
   const auto code = [&bench](const std::string& meta) {
     const auto answer = bench.post(
         "/v1/batch", R"({"ops":[{"op":"put","bucket":"b","key":"k","meta":)" + meta + "}]}");
     return answer["results"][0].value("code", "");
   };
-  for (const char* name : {"first name", ":sha-256", "a\\r\\nb", "é", ""})
+  for (const char* name : {":sha-256", ""})
     CHECK(code(std::string("{\"") + name + "\":\"x\"}") == "bad_meta");
   CHECK(code(R"({"count":1})") == "bad_operation");
   CHECK_FALSE(bench.coordinator.had_put);
-  CHECK(code(R"({"First_name.2":"x"})").empty());
+  CHECK(code(R"({"First_name.2":"x","first name":"x","é":"x"})").empty());
 }
 
 TEST_CASE("stored metadata that is no valid header stays readable") {

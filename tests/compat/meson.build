@@ -1,6 +1,6 @@
-# Compatibility with releases 0.1.0 and 0.2.0. upgrade_test.py needs their binaries as well, so it is
-# a stage of its own: scripts/test --stage upgrade.
-foreach name : ['backup', 'golden', 'interface', 'level']
+# Compatibility with releases 0.1.0 and 0.2.0. upgrade_test.py and stored_test.py need their
+# binaries as well, so they are a stage of their own: scripts/test --stage upgrade.
+foreach name : ['backup', 'golden', 'interface', 'level', 'requests']
   test('compat_' + name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],

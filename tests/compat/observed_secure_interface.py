@@ -30,7 +30,7 @@ BAD_REQUESTS = {
     "absent role of a user": ("PUT", "/v1/auth/users/u", '{"roles":["absent"]}'),
     "unknown verb": ("PUT", "/v1/auth/roles/r", '{"grants":[{"verbs":["nothing"]}]}'),
     "transaction in an ordinary bucket": ("POST", "/v1/txn/b", '{"then":[{"op":"get","key":"k"}]}'),
-    "header that a route cannot obey": ("POST", "/v1/cluster/abort", None, {"Ouro-TTL": "1"}),
+    "header that a route cannot obey": ("POST", "/v1/cluster/abort", None, {"If-Match": '"1"'}),
     "quorum in a strong bucket": ("GET", "/v1/kv/s/k?r=1"),
     "context in a strong bucket": ("PUT", "/v1/kv/s/k", "v", {"Ouro-Context": "nothing"}),
     "other etag": ("PUT", "/v1/kv/s/k", "v", {"If-Match": f'"{"0" * 16}"'}),

@@ -5,6 +5,7 @@
 #include "api/data/kv_operation.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/header_policy.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
 #include "kv/model/placed.hpp"
@@ -70,6 +71,19 @@ Asked asked_of(const Call& batch, const BatchItem& item) {
 Verb verb_of(const BatchItem& item) {
   if (item.method == HttpMethod::get) return Verb::read;
   return item.method == HttpMethod::del ? Verb::remove : Verb::write;
+}
+
+/// The operations do not inherit the request's headers, so one that describes a write is accepted
+/// only in a batch that has no such write.
+std::optional<Problem> problem_with_value_headers(const Call& call,
+                                                  const std::vector<BatchItem>& items) {
+  const auto has = [&items](HttpMethod method) {
+    return std::ranges::find(items, method, &BatchItem::method) != items.end();
+  };
+  Route narrowed = *call.caller.route();
+  if (has(HttpMethod::del)) narrowed.headers = "Idempotency-Key Ouro-TTL Ouro-Meta-*";
+  if (has(HttpMethod::put)) narrowed.headers = "Idempotency-Key";
+  return problem_with_headers(call.request.head, narrowed);
 }
 
 /// A denied operation is reported in its place, and the others are carried out.
@@ -196,6 +210,8 @@ Task<HttpResponse> run_batch(Call call) {
   if (!fields) co_return problem_response(fields.error(), call.asked);
   Checked<std::vector<BatchItem>> items = read_batch(call.request.body);
   if (!items) co_return problem_response(items.error(), call.asked);
+  if (const auto problem = problem_with_value_headers(call, *items))
+    co_return problem_response(*problem, call.asked);
   std::size_t size = 0;
   for (const BatchItem& item : *items) size += item.value.size();
   if (size > kv::batch_size_max) co_return problem_response(too_large(), call.asked);

@@ -67,10 +67,11 @@ std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::s
   if (key.empty())
     return Problem(400, "bad_meta",
                    "Ouro-Meta- must be followed by a name, such as Ouro-Meta-Author");
-  if (!is_meta_name(key))
+  // Only a batch can send a name that is no valid header name.
+  if (!MetaItem{key, value}.is_users())
     return Problem(400, "bad_meta",
                    "metadata name \"" + meta_name_in_header(key.substr(0, 80)) +
-                       "\" is not a valid header name: use letters, digits and !#$%&'*+-.^_`|~");
+                       "\" is reserved: use a name that does not begin with a colon");
   add_meta(fields.meta, key, value);
   return std::nullopt;
 }

@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
+#include <charconv>
 #include <memory>
 #include <optional>
 
@@ -70,6 +71,17 @@ Checked<std::optional<Named>> read_digest(std::string_view item) {
   return std::optional(Named{algorithm, *std::move(digest)});
 }
 
+Result<std::string> decode_hex_digest(std::string_view text) {
+  std::string bytes;
+  for (; text.size() >= 2; text.remove_prefix(2)) {
+    unsigned char byte = 0;
+    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2)
+      return Error{ErrorCode::invalid_argument, "not hexadecimal"};
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
+
 /// One "md5=base64" of a Digest field.
 Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
   static const EVP_MD* const md5 = EVP_MD_fetch(nullptr, "MD5", nullptr);
@@ -79,8 +91,10 @@ Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
   if (same_ignoring_case(name, "md5")) algorithm = md5;
   if (same_ignoring_case(name, "sha")) algorithm = sha1;
   if (algorithm == nullptr) return std::optional<Named>();
-  Result<std::string> digest = decode_base64(item, Base64::standard);
-  if (!digest || digest->size() != static_cast<std::size_t>(EVP_MD_get_size(algorithm)))
+  const auto size = static_cast<std::size_t>(EVP_MD_get_size(algorithm));
+  Result<std::string> digest =
+      item.size() == 2 * size ? decode_hex_digest(item) : decode_base64(item, Base64::standard);
+  if (!digest || digest->size() != size)
     return Problem(400, "bad_digest", "the digest in Digest or Content-MD5 must be in base64");
   return std::optional(Named{algorithm, *std::move(digest)});
 }
@@ -88,7 +102,7 @@ Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
 using DigestReader = Checked<std::optional<Named>> (*)(std::string_view);
 
 Task<Checked<std::string>> compare_digests(SharedBytes bytes, std::string_view field,
-                                           DigestReader read_item) {
+                                           DigestReader read_item, bool required) {
   std::string known;
   bool compared = false;
   while (!field.empty()) {
@@ -103,7 +117,7 @@ Task<Checked<std::string>> compare_digests(SharedBytes bytes, std::string_view f
     compared = true;
     if (named.algorithm == algorithm_named("sha-256")) known = digest;
   }
-  if (!compared)
+  if (required && !compared)
     co_return Problem(400, "bad_digest", "unsupported digest algorithm: use sha-256 or sha-512");
   co_return known;
 }
@@ -118,12 +132,12 @@ std::string digest_field(std::string_view sha256) {
   return "sha-256=:" + encode_base64(sha256, Base64::standard) + ":";
 }
 
-Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field) {
-  return compare_digests(std::move(bytes), field, read_digest);
+Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field, bool required) {
+  return compare_digests(std::move(bytes), field, read_digest, required);
 }
 
 Task<Checked<std::string>> check_legacy_digest(SharedBytes bytes, std::string_view field) {
-  return compare_digests(std::move(bytes), field, read_legacy_digest);
+  return compare_digests(std::move(bytes), field, read_legacy_digest, false);
 }
 
 bool wants_sha256(std::string_view field) {

@@ -18,10 +18,11 @@ std::string digest_field(std::string_view sha256);
 
 /// Compares `bytes` with what a Repr-Digest or Content-Digest field says, sha-256 and sha-512.
 /// Gives the SHA-256 if that was among them, else an empty string. Problems: bad_digest (malformed,
-/// or without any of the two), digest_mismatch (400).
-Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field);
+/// or `required` and without any of the two), digest_mismatch (400).
+Task<Checked<std::string>> check_digest(SharedBytes bytes, std::string_view field, bool required);
 
 /// The same for the obsolete Digest field (RFC 3230): "md5=base64", also sha, sha-256 and sha-512.
+/// Other algorithms are ignored, and a digest may also be in hexadecimal.
 Task<Checked<std::string>> check_legacy_digest(SharedBytes bytes, std::string_view field);
 
 /// True when a Want-Repr-Digest field asks for SHA-256.

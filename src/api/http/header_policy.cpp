@@ -2,6 +2,7 @@
 
 #include "api/http/route.hpp"
 #include "api/http/text.hpp"
+#include "cluster/state/access_rules.hpp"
 
 #include <array>
 #include <string>
@@ -9,22 +10,27 @@
 namespace ouro::api {
 namespace {
 
+using HeaderKind = RestrictedHeader::Kind;
+
 constexpr std::array restricted_header_table{
-    RestrictedHeader{.name = "If-Match", .on_reads = true, .is_condition = true},
-    RestrictedHeader{.name = "If-None-Match", .is_condition = true},
-    RestrictedHeader{.name = "If-Unmodified-Since", .is_condition = true},
+    RestrictedHeader{.name = "If-Match", .kind = HeaderKind::condition, .on_reads = true},
+    RestrictedHeader{.name = "If-None-Match", .kind = HeaderKind::condition},
+    RestrictedHeader{.name = "If-Unmodified-Since", .kind = HeaderKind::condition},
     RestrictedHeader{.name = "If-Fence", .on_reads = true},
     RestrictedHeader{.name = "Ouro-Lease"},
-    RestrictedHeader{.name = "Idempotency-Key"},
+    RestrictedHeader{.name = "Idempotency-Key", .kind = HeaderKind::idempotency},
     RestrictedHeader{.name = "Content-Range"},
-    RestrictedHeader{.name = "Ouro-Context"},
-    RestrictedHeader{.name = "Ouro-TTL"},
-    RestrictedHeader{.name = "Ouro-Meta-*"},
-    RestrictedHeader{.name = "Ouro-Expires"},
+    RestrictedHeader{.name = "Ouro-Context", .kind = HeaderKind::about_value},
+    RestrictedHeader{.name = "Ouro-TTL", .kind = HeaderKind::about_value},
+    RestrictedHeader{.name = "Ouro-Meta-*", .kind = HeaderKind::about_value},
+    RestrictedHeader{.name = "Ouro-Expires", .kind = HeaderKind::about_value},
     RestrictedHeader{.name = "Ouro-Fence"},
-    RestrictedHeader{.name = "X-HTTP-Method-Override", .on_reads = true},
-    RestrictedHeader{.name = "X-HTTP-Method", .on_reads = true},
-    RestrictedHeader{.name = "X-Method-Override", .on_reads = true},
+    RestrictedHeader{
+        .name = "X-HTTP-Method-Override", .kind = HeaderKind::method_override, .on_reads = true},
+    RestrictedHeader{
+        .name = "X-HTTP-Method", .kind = HeaderKind::method_override, .on_reads = true},
+    RestrictedHeader{
+        .name = "X-Method-Override", .kind = HeaderKind::method_override, .on_reads = true},
 };
 
 bool header_matches(std::string_view pattern, std::string_view name) {
@@ -39,9 +45,38 @@ bool route_takes(const Route& route, const RestrictedHeader& header) {
   return false;
 }
 
+bool handles_keys(const Route& route) {
+  return cluster::key_verbs.has_any(route.permission.verbs) ||
+         route.path.starts_with("/v1/backup/records/");
+}
+
+/// PUT and DELETE are idempotent (RFC 9110, 9.2.2). Clients of release 0.1.0 also send the header
+/// with operators' commands, which store no data.
+bool may_ignore_idempotency(const Route& route) {
+  return route.method != HttpMethod::post || route.permission.verbs == Verbs(Verb::cluster);
+}
+
+bool is_harmless(const RestrictedHeader& header, std::string_view value, const HttpHead& head,
+                 const Route& route) {
+  switch (header.kind) {
+    case HeaderKind::condition:  // a read of what does not exist fails without it too
+      return route.method == HttpMethod::get && trimmed(value) == "*";
+    case HeaderKind::idempotency:
+      return may_ignore_idempotency(route);
+    case HeaderKind::about_value:
+      return !handles_keys(route);
+    case HeaderKind::method_override:
+      return same_ignoring_case(trimmed(value), head.method_name);
+    case HeaderKind::other:
+      break;
+  }
+  return false;
+}
+
 Problem header_refusal(const Route& route, const RestrictedHeader& header) {
   const std::string name(header.name);
-  if (header.is_condition && route.method != HttpMethod::get && route.path.starts_with("/v1/kv/"))
+  if (header.kind == HeaderKind::condition && route.method != HttpMethod::get &&
+      route.path.starts_with("/v1/kv/"))
     return {400, "cas_needs_strong",
             name +
                 " is not supported on writes: send If-Match to a strong bucket, or the "
@@ -59,8 +94,9 @@ std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& r
   const bool reads = route.method == HttpMethod::get;
   for (const RestrictedHeader& header : restricted_header_table) {
     if (reads && !header.on_reads) continue;
-    for (const auto& field : head.fields)
-      if (header_matches(header.name, field.first) && !route_takes(route, header))
+    for (const auto& [name, value] : head.fields)
+      if (header_matches(header.name, name) && !route_takes(route, header) &&
+          !is_harmless(header, value, head, route))
         return header_refusal(route, header);
   }
   return std::nullopt;

@@ -1,14 +1,16 @@
 // Request headers that change what a request means, and which a route must not ignore.
 //
 // A route lists the ones that it implements in Route::headers. A request that carries any other is
-// refused before the route runs, so a new route is safe by default. Content-Encoding and digests
-// are implemented once for all routes (request_body.hpp). Headers that HTTP lets a server ignore
-// because the response shows it (Range, Prefer, Accept) are not restricted. Pure.
+// rejected before the route runs, unless ignoring the header gives the result that it asks for.
+// Content-Encoding and digests are implemented once for all routes (request_body.hpp). Headers that
+// HTTP lets a server ignore because the response shows it (Range, Prefer, Accept) are not
+// restricted. Pure.
 #pragma once
 
 #include "api/http/problem.hpp"
 #include "runtime/http.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -18,9 +20,17 @@ namespace ouro::api {
 struct Route;
 
 struct RestrictedHeader {
+  enum class Kind : std::uint8_t {
+    condition,
+    idempotency,      ///< Harmless unless a repetition could create a duplicate.
+    about_value,      ///< Harmless on a route that handles no keys.
+    method_override,  ///< Harmless if it names the request's method.
+    other,
+  };
+
   std::string_view name;  ///< A final '*' matches any suffix.
+  Kind kind = Kind::other;
   bool on_reads = false;  ///< Also changes the meaning of GET and HEAD.
-  bool is_condition = false;
 };
 
 std::span<const RestrictedHeader> restricted_headers();

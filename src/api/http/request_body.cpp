@@ -25,11 +25,14 @@ bool is_legacy_digest_field(std::string_view name) {
   return same_ignoring_case(name, "Digest") || same_ignoring_case(name, "Content-MD5");
 }
 
-Task<std::optional<Problem>> verify_body(Call& call) {
+/// Other bodies are parsed, which shows whether they were understood.
+bool body_is_value(const Route& route) { return route.path.starts_with("/v1/kv/"); }
+
+Task<std::optional<Problem>> verify_body(const Route& route, Call& call) {
   const SharedBytes& body = call.request.body;
   for (const auto& [name, value] : call.request.head.fields) {
     if (is_digest_field(name)) {
-      const Checked<std::string> sha256 = co_await check_digest(body, value);
+      const Checked<std::string> sha256 = co_await check_digest(body, value, body_is_value(route));
       if (!sha256) co_return sha256.error();
       if (!sha256->empty()) call.body_sha256 = *sha256;
     } else if (is_legacy_digest_field(name)) {
@@ -52,6 +55,11 @@ Checked<Coding> body_coding(const HttpHead& head) {
 }
 
 Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, ByteHold& hold) {
+  // Some clients label every request with a coding, or give their character set as one.
+  const std::string_view label = trimmed(call.request.head.field("Content-Encoding"));
+  if (!body_is_value(route) &&
+      (call.request.body.size() == 0 || same_ignoring_case(label, "utf-8")))
+    co_return std::nullopt;
   const Checked<Coding> coding = body_coding(call.request.head);
   if (!coding) co_return coding.error();
   if (*coding == Coding::identity) co_return std::nullopt;
@@ -59,8 +67,7 @@ Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, Byt
   Checked<SharedBytes> plain = co_await unpack(*coding, call.request.body, route.body_max, &hold);
   if (!plain) {
     Problem problem = plain.error();
-    if (problem.status == 413 && !route.path.starts_with("/v1/kv/"))
-      problem.code = "body_too_large";
+    if (problem.status == 413 && !body_is_value(route)) problem.code = "body_too_large";
     co_return problem;
   }
   call.request.body = *std::move(plain);
@@ -78,7 +85,7 @@ bool needs_decoding(const HttpHead& head) {
 
 Task<HttpResponse> decode_and_run(const Route& route, Call call) {
   ByteHold hold(call.unpacking);
-  std::optional<Problem> problem = co_await verify_body(call);
+  std::optional<Problem> problem = co_await verify_body(route, call);
   if (!problem) problem = co_await decompress_body(route, call, hold);
   if (problem) co_return problem_response(*problem, call.asked);
   if (route.action.at_once != nullptr) co_return route.action.at_once(call);

@@ -11,7 +11,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 namespace ouro::cli {
 namespace {
@@ -39,12 +38,10 @@ void put_value_field(std::string& out, std::string_view bytes) {
 }
 
 void put_meta_field(std::string& out, std::string_view meta) {
+  if (!api::fits_json_object(meta))
+    return put_text_field(out, "meta_base64", encode_base64(meta, Base64::standard));
   std::string object;
-  std::set<std::string_view> names;
   for (const api::MetaItem& item : api::read_meta(meta)) {
-    if (!api::is_meta_name(item.name) || !api::is_utf8(item.value) ||
-        !names.insert(item.name).second)
-      return put_text_field(out, "meta_base64", encode_base64(meta, Base64::standard));
     object += object.empty() ? '{' : ',';
     api::put_json_text(object, item.name);
     object += ':';

@@ -5,6 +5,7 @@
 #include "base/base64.hpp"
 #include "cli/interchange/timestamp.hpp"
 #include "kv/model/object.hpp"
+#include "kv/request.hpp"
 
 #include <fmt/format.h>
 
@@ -93,9 +94,9 @@ Result<std::uint64_t> read_ttl_field(std::uint64_t line, const InputField& field
 Status add_meta_item(std::uint64_t line, std::string name, const InputField& item,
                      std::string& meta) {
   if (item.kind == FieldKind::null) return {};
-  if (item.kind == FieldKind::other || !api::is_meta_name(name))
-    return line_error(line, fmt::format("field {} needs a string value and a name of letters, "
-                                        "digits and !#$%&'*+-.^_`|~",
+  if (item.kind == FieldKind::other || name.empty() || !api::MetaItem{name, {}}.is_users())
+    return line_error(line, fmt::format("field {} needs a string value, and a name that is not "
+                                        "empty and does not begin with a colon",
                                         quoted_excerpt("meta." + name)));
   for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   api::add_meta(meta, name, item.text);
@@ -133,6 +134,31 @@ Status read_content_type(const InputObject& object, StoredValue& value) {
   if (!type) return type.error();
   value.content_type = *std::move(type);
   return {};
+}
+
+std::string with_question_marks(std::string_view text) {
+  constexpr std::string_view replacement = "\xef\xbf\xbd";
+  std::string shorter;
+  for (std::size_t at = text.find(replacement); at != text.npos; at = text.find(replacement)) {
+    shorter.append(text.substr(0, at)).append(1, '?');
+    text.remove_prefix(at + replacement.size());
+  }
+  return shorter.append(text);
+}
+
+/// Release 0.1.0 exported each byte of a content type or of metadata that was not UTF-8 as U+FFFD,
+/// which has three bytes and so can exceed the limit. Returns whether it changed the value.
+bool shorten_replacements(StoredValue& value) {
+  const std::size_t size = value.content_type.size() + value.meta.size();
+  if (value.content_type.size() > kv::content_type_size_max)
+    value.content_type = with_question_marks(value.content_type);
+  if (value.meta.size() > kv::meta_size_max && api::is_well_formed_meta(value.meta)) {
+    std::string meta;
+    for (const api::MetaItem& item : api::read_meta(value.meta))
+      api::add_meta(meta, item.name, with_question_marks(item.value));
+    value.meta = std::move(meta);
+  }
+  return value.content_type.size() + value.meta.size() < size;
 }
 
 /// Decodes the base64 field `name`. Consul and etcd omit empty values or write them as null.
@@ -215,6 +241,8 @@ Result<StoredValue> RecordBuilder::read_stored_value(const InputObject& object) 
   Result<std::string> meta = read_meta_fields(object);
   if (!meta) return meta.error();
   value.meta = *std::move(meta);
+  if (shorten_replacements(value))
+    warn_once(object.line, "a content type or metadata is too long, so U+FFFD is stored as \"?\"");
   if (const InputField* const field = given_field(object, "ttl")) {
     const Result<std::uint64_t> ttl = read_ttl_field(object.line, *field);
     if (!ttl) return ttl.error();

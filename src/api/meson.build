@@ -66,6 +66,7 @@ api_units = {
     'http/digest.cpp',
   ),
   'api_admin': files(
+    'access/access_audit.cpp',
     'access/access_json.cpp',
     'access/access_request_json.cpp',
     'access/access_routes.cpp',

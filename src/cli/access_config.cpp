@@ -1,5 +1,6 @@
 #include "cli/access_config.hpp"
 
+#include "cli/log.hpp"
 #include "net/os/secret_file.hpp"
 #include "security/token.hpp"
 
@@ -30,6 +31,7 @@ security::AccessSettings access_settings(const Config& config) {
   settings.admin_token = config.admin_token;
   settings.max_staleness = std::chrono::seconds(config.auth_max_staleness_seconds);
   settings.audit_directory = config.audit_dir;
+  if (config.audit_output == "stdout") settings.audit_stream = print_audit_records;
   settings.audit_bytes_max = std::uint64_t{config.audit_max_mib} << 20;
   settings.audit_buckets = config.audit_buckets;
   settings.audit_key_names = config.audit_key_names;

@@ -6,14 +6,30 @@
 
 #include <poll.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
+#include <mutex>
 #include <thread>
 #include <utility>
 
 namespace ouro::cli {
+namespace {
+
+/// After 2>&1 two outputs share a pipe, which may interleave writes of more than PIPE_BUF bytes.
+/// Returns the lock that orders them, or null for a descriptor of another file.
+std::mutex* lock_of_shared_file(int descriptor) {
+  static std::mutex mutex;
+  struct stat own {};
+  struct stat errors {};
+  const bool shared = ::fstat(descriptor, &own) == 0 && ::fstat(STDERR_FILENO, &errors) == 0 &&
+                      own.st_dev == errors.st_dev && own.st_ino == errors.st_ino;
+  return shared ? &mutex : nullptr;
+}
+
+}  // namespace
 
 /// Runs on the queue's only thread. It bypasses stdio, whose lock a stalled write would hold.
 class AsyncOutput::Writer final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
@@ -35,6 +51,8 @@ class AsyncOutput::Writer final : public spdlog::sinks::base_sink<spdlog::detail
   void flush_() override {}
 
   bool write_all(std::string_view text) const {
+    std::unique_lock<std::mutex> turn;
+    if (file_lock_ != nullptr) turn = std::unique_lock(*file_lock_);
     while (!text.empty()) {
       const ssize_t count = ::write(descriptor_, text.data(), text.size());
       if (count > 0) {
@@ -50,6 +68,7 @@ class AsyncOutput::Writer final : public spdlog::sinks::base_sink<spdlog::detail
   }
 
   const int descriptor_;
+  std::mutex* const file_lock_ = lock_of_shared_file(descriptor_);
   const DropNotice notice_;
   spdlog::details::thread_pool& queue_;
   std::atomic<std::uint64_t> queued_ = 0;
@@ -71,6 +90,18 @@ AsyncOutput::~AsyncOutput() = default;
 void AsyncOutput::write(std::string_view line) {
   writer_->note_queued();
   logger_->log(spdlog::level::info, spdlog::string_view_t(line.data(), line.size()));
+}
+
+Status AsyncOutput::write_and_wait(std::string_view lines, std::chrono::milliseconds timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  const Error stalled{ErrorCode::timeout, "the reader has stalled"};
+  if (!flush(timeout)) return stalled;
+  const std::uint64_t lost = dropped();
+  write(lines);
+  const auto left = deadline - std::chrono::steady_clock::now();
+  if (!flush(std::chrono::ceil<std::chrono::milliseconds>(left))) return stalled;
+  if (dropped() == lost) return {};
+  return Error{ErrorCode::io, "the write failed; the reader has exited, or the disk is full"};
 }
 
 // spdlog's own flush does not wait, and its request would push a line out of a full queue.

@@ -1,6 +1,8 @@
 // Writes lines to standard output and standard error without ever blocking the caller.
 #pragma once
 
+#include "base/result.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -19,7 +21,8 @@ class thread_pool;
 namespace ouro::cli {
 
 /// A file descriptor behind spdlog's bounded asynchronous queue. If the reader stalls, the oldest
-/// queued lines are dropped; if it is gone, all are. SIGPIPE must be ignored. Thread-safe.
+/// queued lines are dropped; if it is gone, all are. SIGPIPE must be ignored. Outputs that
+/// share their file with standard error do not interleave within a write. Thread-safe.
 class AsyncOutput {
  public:
   /// Makes the line that reports `count` dropped lines. It is written when output works again.
@@ -34,6 +37,9 @@ class AsyncOutput {
 
   /// `line` includes its newline.
   void write(std::string_view line);
+  /// For lines whose loss the caller must know of. Queues them only once the queue is empty, so
+  /// they displace nothing. Errors: timeout, after which they may still be written, and io.
+  Status write_and_wait(std::string_view lines, std::chrono::milliseconds timeout);
   /// Waits until every line so far is written or dropped. False if `timeout` passes first.
   bool flush(std::chrono::milliseconds timeout) const;
   /// Lines lost to a full queue or a failed write.

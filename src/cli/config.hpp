@@ -55,6 +55,7 @@ struct Config {
   std::string admin_token_file;
   std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
   std::size_t auth_max_staleness_seconds = 0;
+  std::string audit_output = "files";
   std::string audit_dir;
   std::size_t audit_max_mib = 256;
   std::vector<std::string> audit_buckets;

@@ -116,6 +116,12 @@ void start_log(const std::string& level, const std::string& format) {
 
 void print_status(const std::string& line) { standard_output().write(line + "\n"); }
 
+Status print_audit_records(std::string_view lines) {
+  const Status written = standard_output().write_and_wait(lines, std::chrono::seconds(5));
+  if (written) return {};
+  return Error{written.error().code, "standard output: " + written.error().message};
+}
+
 void print_fatal(const std::string& what) { standard_error().write("error: " + what + "\n"); }
 
 void flush_log() {

@@ -1,6 +1,8 @@
 // How does a node write its log? One line for each event, on standard error.
 #pragma once
 
+#include "base/result.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -20,6 +22,9 @@ void change_log(const std::string& level, const std::string& format);
 
 /// Writes a line to standard output, without blocking.
 void print_status(const std::string& line);
+/// Writes complete lines to standard output, and waits for that for at most five seconds. Lines
+/// that have timed out may still appear later.
+Status print_audit_records(std::string_view lines);
 /// Writes "error: `what`" to standard error, behind the log lines so far and without blocking.
 void print_fatal(const std::string& what);
 /// Waits for queued lines to be written, for at most two seconds per stream.

@@ -167,6 +167,10 @@ constexpr std::array table{
          .help = "Refuse credentials after this long without contact to the metadata leader; 0 "
                  "for no limit.",
          .live = true}),
+    plain<&Config::audit_output>(
+        {.name = "audit_output",
+         .words = "files stdout",
+         .help = "Where the audit log goes: files in audit_dir, or standard output."}),
     plain<&Config::audit_dir>(
         {.name = "audit_dir",
          .value = "DIR",

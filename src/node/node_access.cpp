@@ -6,22 +6,48 @@
 #include "node/control.hpp"
 #include "runtime/reply.hpp"
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::node {
 namespace {
 
 constexpr Duration audit_flush_timeout = std::chrono::seconds(2);
+constexpr Duration audit_retry_timeout = std::chrono::milliseconds(200);
 constexpr Duration audit_flush_poll = std::chrono::milliseconds(2);
 
 security::AccessSettings with_audit_directory(const NodeConfig& config) {
   security::AccessSettings settings = config.access;
   if (settings.audit_directory.empty()) settings.audit_directory = config.directory + "/audit";
   return settings;
+}
+
+/// Records a change that the node makes without a request.
+void audit_own_change(security::AccessControl& access, Loop& loop, const std::string& what) {
+  api::AuditRecord record{api::AuditRecord::Event::change, "ok"};
+  record.detail = what;
+  api::write_audit(access, loop.clock().wall(), nullptr, record);
+}
+
+/// Describes the changed settings that decide who is served and what is recorded.
+std::vector<std::string> changed_settings(const security::AccessSettings& before,
+                                          const security::AccessSettings& after) {
+  std::vector<std::string> changes;
+  if (before.mode != after.mode)
+    changes.push_back(fmt::format("auth was changed from {} to {}",
+                                  security::mode_name(before.mode),
+                                  security::mode_name(after.mode)));
+  if (before.audit_buckets != after.audit_buckets)
+    changes.push_back(
+        fmt::format("audit_buckets was changed to [{}]", fmt::join(after.audit_buckets, ", ")));
+  return changes;
 }
 
 Task<Status> catch_up_on_control(Control& control, Instant deadline) {
@@ -38,9 +64,7 @@ security::AccessKeeper::Parts keeper_parts(const NodeAccess::Parts& parts,
   };
   const auto enrolled = [&access, &loop = parts.loop](const std::string& what) {
     spdlog::info("msg=\"the admin token was enrolled\" what={:?}", what);
-    api::AuditRecord record{api::AuditRecord::Event::change, "ok"};
-    record.detail = what;
-    api::write_audit(access, loop.clock().wall(), nullptr, record);
+    audit_own_change(access, loop, what);
   };
   return {access,
           parts.administration,
@@ -62,7 +86,10 @@ NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
                with_audit_directory(config)),
       keeper_(keeper_parts(parts, control_)) {}
 
-NodeAccess::~NodeAccess() { audit_lane_.reset(); }
+NodeAccess::~NodeAccess() {
+  for (security::AuditLog* const log : control_.audit.logs()) log->abandon();
+  audit_lane_.reset();
+}
 
 void NodeAccess::provide(api::NodeDocuments& documents) {
   documents.provide("auth", [this](const api::DocumentRequest& request) {
@@ -75,8 +102,12 @@ Task<std::string> NodeAccess::status(std::string awaited_revision) {
   std::from_chars(awaited_revision.data(), awaited_revision.data() + awaited_revision.size(),
                   awaited);
   const Instant deadline = loop_.clock().now() + api::NodeDocuments::peer_time * 3 / 4;
+  // A destination that works again must not be reported as failing until the next record.
+  const auto fails = [](const security::AuditLog* log) { return !log->problem().empty(); };
+  if (awaited_revision.empty() && std::ranges::any_of(control_.audit.logs(), fails))
+    static_cast<void>(co_await flush_audit(audit_retry_timeout));
   const Epoch revision = co_await keeper_.reach(awaited, deadline);
-  co_return api::access_status_json(control_, revision, loop_.clock().now());
+  co_return api::access_status_json(control_, revision, loop_.clock());
 }
 
 Task<Status> NodeAccess::start() { return on_executor(loop_.executor(), start_here()); }
@@ -88,17 +119,35 @@ Task<Status> NodeAccess::start_here() {
 }
 
 Task<void> NodeAccess::change(security::AccessSettings settings) {
-  return on_executor(loop_.executor(), keeper_.configure(std::move(settings)));
+  return on_executor(loop_.executor(), change_here(std::move(settings)));
+}
+
+Task<void> NodeAccess::change_here(security::AccessSettings settings) {
+  const std::vector<std::string> changes = changed_settings(*control_.settings(), settings);
+  for (const std::string& what : changes) audit_own_change(control_, loop_, what);
+  co_await keeper_.configure(std::move(settings));
 }
 
 Task<void> NodeAccess::close() { return on_executor(loop_.executor(), close_here()); }
 
 Task<void> NodeAccess::close_here() {
   co_await keeper_.close();
+  const bool flushed = co_await flush_audit(audit_flush_timeout);
+  if (!flushed)
+    spdlog::warn(R"(msg="queued audit records may be lost: the destination is too slow")");
+  if (const std::uint64_t dropped = control_.audit.dropped(); dropped > 0)
+    spdlog::warn(R"(msg="audit records were dropped since the start" count={})", dropped);
+}
+
+Task<bool> NodeAccess::flush_audit(Duration timeout) {
   Clock& clock = loop_.clock();
-  const Instant deadline = clock.now() + audit_flush_timeout;
-  while ((control_.change_log.busy() || control_.access_log.busy()) && clock.now() < deadline)
+  const Instant deadline = clock.now() + timeout;
+  for (security::AuditLog* const log : control_.audit.logs()) log->retry();
+  while (std::ranges::any_of(control_.audit.logs(), &security::AuditLog::busy)) {
+    if (clock.now() >= deadline) co_return false;
     co_await sleep_until(clock, clock.now() + audit_flush_poll);
+  }
+  co_return true;
 }
 
 }  // namespace ouro::node

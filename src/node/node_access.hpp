@@ -45,7 +45,10 @@ class NodeAccess {
 
  private:
   Task<Status> start_here();
+  Task<void> change_here(security::AccessSettings settings);
   Task<void> close_here();
+  /// Returns false if `timeout` passes first.
+  Task<bool> flush_audit(Duration timeout);
   Task<std::string> status(std::string awaited_revision);
 
   Loop& loop_;

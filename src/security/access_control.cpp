@@ -5,17 +5,14 @@
 namespace ouro::security {
 
 AccessControl::AccessControl(Parts parts, AccessSettings settings)
-    : change_log(parts.files, parts.audit_lane, {settings.audit_directory, "changes", true}),
-      access_log(parts.files, parts.audit_lane, {settings.audit_directory, "access", false}),
-      parts_(parts) {
+    : audit(parts.files, parts.audit_lane, settings), parts_(parts) {
   configure(std::move(settings));
 }
 
 void AccessControl::configure(AccessSettings settings) {
   const auto shared = std::make_shared<const AccessSettings>(std::move(settings));
   settings_.publish(shared);
-  change_log.set_limit(shared->audit_bytes_max / 4);
-  access_log.set_limit(shared->audit_bytes_max / 4 * 3);
+  audit.set_limit(shared->audit_bytes_max);
   audits_data_ = !shared->audit_buckets.empty();
   max_staleness_ = shared->max_staleness;
   mode_ = shared->mode;

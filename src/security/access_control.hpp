@@ -5,7 +5,7 @@
 #include "base/published.hpp"
 #include "cluster/administration.hpp"
 #include "runtime/clock.hpp"
-#include "security/audit_log.hpp"
+#include "security/audit_trail.hpp"
 #include "security/rate_limiter.hpp"
 #include "security/settings.hpp"
 
@@ -73,9 +73,7 @@ class AccessControl {
   void set_loaded(bool loaded) { loaded_ = loaded; }
   void confirm(Instant as_of);
 
-  /// Administrative changes have their own files, so that a flood of denials cannot evict them.
-  AuditLog change_log;
-  AuditLog access_log;
+  AuditTrail audit;
   AccessCounters counters;
 
  private:

@@ -154,6 +154,8 @@ Task<void> AccessKeeper::enroll() {
   if (!token) co_return;
   const std::string& id = token->id;
   if (std::ranges::find(state->access.enrolled, id) != state->access.enrolled.end()) {
+    if (std::exchange(maybe_enrolled_, {}) == id)
+      parts_.enrolled("token " + id + " was enrolled, by this node or another");
     if (!state->access.tokens.contains(id))
       warn_once("the token in admin_token_file was revoked and stays invalid");
     co_return;
@@ -167,6 +169,8 @@ Task<void> AccessKeeper::enroll() {
   const Result<cluster::Applied> applied = co_await std::move(proposed);
   if (!applied) warn_once("cannot enroll the admin token yet: " + applied.error().message);
   if (applied && applied->changed) parts_.enrolled(applied->what);
+  if (applied && applied->changed) maybe_enrolled_.clear();
+  if (!applied && applied.error().code == ErrorCode::connection_lost) maybe_enrolled_ = id;
 }
 
 // Every node refuses an expired token by its own clock. Deleting it makes that final, whatever the

@@ -64,7 +64,8 @@ class AccessKeeper {
   Instant next_confirmation_{};
   Instant next_enrollment_{};
   std::string warned_;
-  bool confirmed_ = false;  // at least once in this run
+  std::string maybe_enrolled_;  // the id of a token whose enrollment had an unknown outcome
+  bool confirmed_ = false;      // at least once in this run
   bool settled_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above

@@ -13,6 +13,7 @@ namespace ouro::security {
 namespace {
 
 constexpr std::uint64_t segments_per_limit = 8;
+constexpr std::uint64_t stream_write_bytes = std::uint64_t{32} << 10;
 
 std::uint64_t count_lines(std::string_view lines) {
   return static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
@@ -34,13 +35,22 @@ void AuditLog::append(std::string_view line, WallTime now) {
   {
     const std::lock_guard lock(mutex_);
     newest_ = now;
-    if (queue_.size() + line.size() > queue_bytes_max) {
+    if (queue_.size() + line.size() > options_.queue_bytes_max) {
       ++unreported_;
       dropped_.add();
+      dropped_at_ = now;
       return;
     }
     queue_ += line;
     if (std::exchange(posted_, true)) return;
+  }
+  lane_.post([this] { drain(); });
+}
+
+void AuditLog::retry() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (unreported_ == 0 || std::exchange(posted_, true)) return;
   }
   lane_.post([this] { drain(); });
 }
@@ -63,12 +73,12 @@ void AuditLog::drain() {
     lines.swap(queue_);
     reported = std::exchange(unreported_, 0);
     if (reported > 0)
-      lines += fmt::format("{{\"time\":\"{}\",\"event\":\"dropped\",\"records\":{}}}\n",
-                           rfc3339(newest_), reported);
+      lines += fmt::format(R"({{"time":"{}","log":"{}","event":"dropped","records":{}}}{})",
+                           rfc3339(newest_), options_.name, reported, '\n');
   }
   const std::uint64_t marker = reported > 0 ? 1 : 0;
   std::string_view rest = lines;
-  const Status status = write(rest);
+  const Status status = options_.stream ? write_stream(rest) : write_files(rest);
   const std::uint64_t lost = rest.empty() ? 0 : count_lines(rest) - marker;
   written_.add(count_lines(lines) - marker - lost);
   dropped_.add(lost);
@@ -77,28 +87,46 @@ void AuditLog::drain() {
     const std::lock_guard lock(mutex_);
     problem_ = status ? std::string() : status.error().message;
     if (!rest.empty()) unreported_ += reported + lost;
+    if (lost > 0) dropped_at_ = newest_;
     posted_ = !queue_.empty();
     if (!posted_) return;
   }
   lane_.post([this] { drain(); });
 }
 
-/// Removes from `lines` what it has written.
-Status AuditLog::write(std::string_view& lines) {
+// Both writers remove from `lines` what they have written.
+Status AuditLog::write_stream(std::string_view& lines) {
+  while (!lines.empty()) {
+    if (abandoned_) return Error{ErrorCode::closed, "the node is shutting down"};
+    const std::string_view piece = leading_lines(lines, stream_write_bytes);
+    if (Status written = options_.stream(piece); !written) return written;
+    lines.remove_prefix(piece.size());
+  }
+  return {};
+}
+
+Status AuditLog::write_files(std::string_view& lines) {
   const std::uint64_t segment_max = bytes_max_ / segments_per_limit;
   while (!lines.empty()) {
-    if (file_ == nullptr || file_->size() >= segment_max)
+    if (file_ == nullptr || file_->size() >= segment_max || !file_is_in_place())
       if (Status begun = begin_segment(); !begun) return begun;
     const std::string_view piece =
         leading_lines(lines, segment_max - std::min(segment_max, file_->size()));
     if (Status room = make_room(piece.size()); !room) return room;
     if (Status appended = file_->append(piece); !appended) return appended;
     segments_.back().bytes += piece.size();
+    last_written_ = segments_.back().number;
     if (options_.sync)
       if (Status synced = file_->sync(); !synced) return synced;
     lines.remove_prefix(piece.size());
   }
   return {};
+}
+
+// A log shipper may have deleted, moved, replaced or truncated the open file.
+bool AuditLog::file_is_in_place() const {
+  const Result<std::uint64_t> size = files_.file_size(path_of(segments_.back().number));
+  return size && *size == file_->size();
 }
 
 Status AuditLog::find_segments() {
@@ -124,13 +152,12 @@ Status AuditLog::find_segments() {
 
 Status AuditLog::begin_segment() {
   file_.reset();
-  const std::uint64_t known = segments_.empty() ? 0 : segments_.back().number;
   if (Status found = find_segments(); !found) return found;
+  const std::uint64_t newest = segments_.empty() ? 0 : segments_.back().number;
   // A full disk leaves an empty file at each attempt. Reusing it keeps old files from being
-  // evicted.
-  const bool reuse = !segments_.empty() && segments_.back().bytes == 0;
-  if (!reuse)
-    segments_.push_back({std::max(known, segments_.empty() ? 0 : segments_.back().number) + 1, 0});
+  // evicted. A name that has had records is not reused, since an archive may hold a file of it.
+  const bool reuse = newest > last_written_ && segments_.back().bytes == 0;
+  if (!reuse) segments_.push_back({std::max(last_written_, newest) + 1, 0});
   Result<std::unique_ptr<WritableFile>> file = files_.create(path_of(segments_.back().number));
   if (!file) return file.error();
   file_ = *std::move(file);

@@ -3,6 +3,7 @@ security = declare_dependency(
     'access_control.cpp',
     'access_keeper.cpp',
     'audit_log.cpp',
+    'audit_trail.cpp',
     'authenticator.cpp',
     'grant_set.cpp',
     'rate_limiter.cpp',

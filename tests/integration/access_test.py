@@ -370,7 +370,7 @@ class OneNode(Users, unittest.TestCase):
         self.expect(200, client.get("t1/k", bucket="ledger"))
         self.assertEqual(self.process.stop(), 0)
         self.assertLessEqual(sum(path.stat().st_size for path in audit.iterdir()), 1 << 20)
-        self.assertFalse((audit / "access-00000001.jsonl").exists())
+        self.assertFalse((audit / "access-denied-00000001.jsonl").exists())
         changes = [record for record in audit_records(audit) if record["event"] == "change"]
         self.assertEqual([(record["user"], record.get("route"), record["outcome"]) for record in changes], [
             (None, None, "ok"), ("admin", "/v1/auth/roles/{name}", "ok"), ("admin", "/v1/auth/users/{name}", "ok"),

@@ -9,6 +9,9 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Watches with values, and Ouro-TTL: keep.
 test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)

@@ -71,7 +71,7 @@ TEST_CASE("a restart continues an audit log in a new file") {
 
 TEST_CASE("records that overflow the queue are dropped, and their number is recorded") {
   AuditDisk disk;
-  const auto room = static_cast<unsigned>(AuditLog::queue_bytes_max / line(0).size());
+  const auto room = static_cast<unsigned>(AuditLog::Options().queue_bytes_max / line(0).size());
   disk.write(0, room + 7);
   CHECK(disk.log->written() == room);
   CHECK(disk.log->dropped() == 7);
@@ -91,6 +91,46 @@ TEST_CASE("a failing disk costs only the records of that time, and no old file")
   CHECK(disk.log->problem().empty());
   CHECK(disk.text().starts_with(line(0) + line(21)));
   CHECK(disk.text().ends_with("\"records\":20}\n"));
+}
+
+TEST_CASE("a record whose file was taken away begins a file with a new name") {
+  AuditDisk disk;
+  const std::string first = "/audit/changes-00000001.jsonl";
+  disk.write(0, 1);
+  SECTION("deleted") { REQUIRE(disk.files.remove(first).has_value()); }
+  SECTION("moved") { REQUIRE(disk.files.rename(first, "/archive").has_value()); }
+  SECTION("replaced by an empty file") {
+    REQUIRE(disk.files.remove(first).has_value());
+    REQUIRE(disk.files.create(first).has_value());
+  }
+  disk.write(1, 2);
+  CHECK(disk.names().back() == "changes-00000002.jsonl");
+  CHECK(disk.text() == line(1));
+  CHECK(disk.log->dropped() == 0);
+}
+
+TEST_CASE("a stream gets each record or the count of those that it did not take") {
+  AuditDisk disk;
+  std::string text;
+  Status state;
+  AuditLog::Options options{"/audit", "access"};
+  options.stream = [&](std::string_view lines) {
+    if (state) text += lines;
+    return state;
+  };
+  disk.log.emplace(disk.files, disk.lane, options);
+  disk.write(0, 10'000);
+  CHECK(text.size() == 10'000 * line(0).size());
+  state = Error{ErrorCode::timeout, "stalled"};
+  disk.write(0, 3);
+  CHECK(disk.log->problem() == "stalled");
+  state = {};
+  disk.log->retry();
+  disk.lane.run_all();
+  CHECK(disk.log->problem().empty());
+  CHECK(text.ends_with("\"records\":3}\n"));
+  CHECK(disk.log->written() == 10'000);
+  CHECK(disk.files.operations() == 0);
 }
 
 }  // namespace

@@ -172,7 +172,8 @@ std::string decision_json(const cluster::AccessState& access, const AccessQuesti
 }
 
 std::string access_status_json(const security::AccessControl& control, Epoch revision,
-                               Instant now) {
+                               const Clock& clock) {
+  const Instant now = clock.now();
   constexpr std::array<std::string_view, 3> freshness{"current", "loading", "stale"};
   Json document{{"mode", security::mode_name(control.mode())}, {"revision", revision}};
   if (control.mode() != security::AuthMode::off)
@@ -180,8 +181,10 @@ std::string access_status_json(const security::AccessControl& control, Epoch rev
   if (const Instant confirmed = control.confirmed_at(); confirmed != Instant::min())
     document["confirmed_seconds_ago"] = std::chrono::duration<double>(now - confirmed).count();
   document["anonymous_requests"] = control.counters.anonymous.value();
-  document["audit_dropped"] = control.change_log.dropped() + control.access_log.dropped();
-  for (const security::AuditLog* const log : {&control.access_log, &control.change_log})
+  document["audit_dropped"] = control.audit.dropped();
+  if (const WallTime at = control.audit.dropped_at(); at != 0)
+    document["audit_dropped_seconds_ago"] = (std::max(clock.wall(), at) - at) / 1'000'000;
+  for (const security::AuditLog* const log : control.audit.logs())
     if (std::string problem = log->problem(); !problem.empty())
       document["audit_error"] = std::move(problem);
   return dump_json(document);

@@ -48,7 +48,8 @@ struct AccessQuestion {
 std::string decision_json(const cluster::AccessState& access, const AccessQuestion& question);
 
 /// A node's entry in GET /v1/auth/status. `revision` is the one that it has applied and stored.
-std::string access_status_json(const security::AccessControl& control, Epoch revision, Instant now);
+std::string access_status_json(const security::AccessControl& control, Epoch revision,
+                               const Clock& clock);
 /// The revision in such an entry; nothing if the node did not respond.
 std::optional<Epoch> revision_in(const NodeDocument& document);
 

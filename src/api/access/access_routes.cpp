@@ -1,5 +1,6 @@
 #include "api/access/access_routes.hpp"
 
+#include "api/access/access_audit.hpp"
 #include "api/access/access_json.hpp"
 #include "api/access/access_request_json.hpp"
 #include "api/admin/cluster_problem.hpp"
@@ -93,10 +94,16 @@ Task<Checked<AccessChanged>> change_access(const Call& call, cluster::ChangeAcce
   for (const auto& [name, role] : change.roles)
     if (const Status valid = role ? cluster::check_role(name, *role) : Status(); !valid)
       co_return access_problem(valid.error());
+  const std::vector<AccessEntry> entries = stored_entries(change);
   Task<Result<cluster::Applied>> proposed =
       with.administration.carry_out(std::move(change), origin_of(call), deadline);
   const Result<cluster::Applied> applied = co_await std::move(proposed);
-  if (!applied) co_return access_problem(applied.error());
+  if (!applied) {
+    const Problem problem = access_problem(applied.error());
+    audit_entries(call, entries, &problem);
+    co_return problem;
+  }
+  audit_entries(call, entries, nullptr);
   call.caller.describe_change(applied->what);
   const Epoch revision =
       applied->changed ? applied->epoch : with.administration.state()->access.revision;

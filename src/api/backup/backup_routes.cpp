@@ -233,6 +233,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (!expired) co_return problem_response(expired.error(), call.asked);
   std::optional<Problem> problem = problem_with_transfer(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
+  for (const BackupRecord& record : batch.records)
+    audit_key(call, batch.remove ? Verb::remove : Verb::write, record.key);
   const auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
   problem = co_await restore(call, batch);
   if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);

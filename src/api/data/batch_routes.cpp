@@ -88,7 +88,7 @@ std::optional<Problem> problem_with_value_headers(const Call& call,
 
 /// A denied operation is reported in its place, and the others are carried out.
 void authorize_operations(const Call& call, std::vector<BatchItem>& items) {
-  if (call.caller.principal() == nullptr) return;
+  if (call.caller.principal() == nullptr && !audits_data(call)) return;
   charge_operations(call, items.size());
   for (BatchItem& item : items)
     if (!item.problem)

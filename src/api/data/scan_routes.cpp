@@ -156,6 +156,7 @@ Task<HttpResponse> add_value(Call call) {
     const std::string digest = co_await sha256(std::move(name));
     call.name.key = key_from_digest(digest);
   }
+  audit_key(call, Verb::write, call.name.key);
   const std::string place =
       location_for(call.request.head, "/v1/kv/" + call.name.bucket + "/" + call.name.key);
   HttpResponse response = co_await put_value(std::move(call));

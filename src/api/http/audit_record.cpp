@@ -44,6 +44,12 @@ void put_audit_request(std::string& line, const AuditedRequest& request) {
   if (const Route* const route = request.caller.route()) put_audit_text(line, "route", route->path);
 }
 
+security::AuditLog& log_for(security::AuditTrail& trail, AuditRecord::Event event, bool anonymous) {
+  if (event == AuditRecord::Event::change) return trail.changes;
+  if (event == AuditRecord::Event::data) return trail.access;
+  return anonymous ? trail.anonymous : trail.denied;
+}
+
 }  // namespace
 
 void write_audit(security::AccessControl& control, WallTime now, const AuditedRequest* request,
@@ -64,13 +70,15 @@ void write_audit(security::AccessControl& control, WallTime now, const AuditedRe
   const bool plain = control.settings()->audit_key_names;
   if (record.key) put_audit_key(line, "key", *record.key, plain);
   if (record.prefix) put_audit_key(line, "prefix", *record.prefix, plain);
+  if (!record.start.empty()) put_audit_key(line, "start", record.start, plain);
+  if (!record.end.empty()) put_audit_key(line, "end", record.end, plain);
+  put_audit_text(line, "lease", record.lease);
   put_audit_text(line, "name", record.name);
   put_audit_text(line, "outcome", record.outcome);
   if (record.status != 0) line.append(R"(,"status":)").append(std::to_string(record.status));
   put_audit_text(line, "detail", record.detail);
   line += "}\n";
-  const bool change = record.event == AuditRecord::Event::change;
-  (change ? control.change_log : control.access_log).append(line, now);
+  log_for(control.audit, record.event, user.empty()).append(line, now);
 }
 
 }  // namespace ouro::api

@@ -32,10 +32,13 @@ struct AuditRecord {
   unsigned status = 0;
   Verbs verbs{};
   std::string_view bucket{};
-  /// Both are hashed unless the node is configured to record key names.
+  /// These four are hashed unless the node is configured to record key names.
   std::optional<std::string_view> key{};
   std::optional<std::string_view> prefix{};
-  std::string_view name{};  ///< Of the user, role or token in the path.
+  std::string_view start{};
+  std::string_view end{};
+  std::string_view lease{};  ///< Its id.
+  std::string_view name{};   ///< Of the user, role or token.
   std::string_view detail{};
 };
 

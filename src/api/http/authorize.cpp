@@ -48,9 +48,8 @@ std::string in_bucket(std::string_view part, std::string_view bucket) {
 }
 
 void audit_data(const Call& call, AuditRecord record) {
-  if (call.caller.principal() == nullptr) return;
+  if (!audits_data(call) || !cluster::key_verbs.has_all(record.verbs)) return;
   AccessGate& gate = *call.caller.gate();
-  if (!gate.control().audits_data() || !cluster::key_verbs.has_all(record.verbs)) return;
   const bool wanted =
       std::ranges::any_of(gate.control().settings()->audit_buckets, [&](const std::string& name) {
         return name == record.bucket || name == cluster::all_buckets;
@@ -86,26 +85,37 @@ bool passes(const Caller& caller, const Permission& permission, const kv::KeyNam
   return false;
 }
 
+std::optional<Problem> check_recorded_key(const Call& call, std::string_view bucket,
+                                          std::string_view key, AuditRecord record) {
+  record.key = key;
+  if (!call.caller.may(only_verb(record.verbs), bucket, key))
+    return deny(audited(call), record, in_bucket("this key of ", bucket));
+  audit_data(call, record);
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Problem> check_key(const Call& call, Verb verb, std::string_view bucket,
                                  std::string_view key) {
-  AuditRecord record = record_about(verb, bucket);
-  record.key = key;
-  if (!call.caller.may(verb, bucket, key))
-    return deny(audited(call), record, in_bucket("this key of ", bucket));
-  audit_data(call, record);
-  return std::nullopt;
+  return check_recorded_key(call, bucket, key, record_about(verb, bucket));
+}
+
+std::optional<Problem> check_write(const Call& call, std::string_view key, std::string_view lease) {
+  AuditRecord record = record_about(Verb::write, call.name.bucket);
+  record.lease = lease;
+  return check_recorded_key(call, call.name.bucket, key, record);
 }
 
 std::optional<Problem> check_range(const Call& call, Verb verb, std::string_view bucket,
                                    std::string_view prefix, std::string_view start,
                                    std::string_view end) {
   const security::Principal* const principal = call.caller.principal();
-  if (principal == nullptr) return std::nullopt;
   AuditRecord record = record_about(verb, bucket);
-  record.prefix = prefix;
-  if (!principal->grants->allows_range(verb, bucket, {prefix, start, end}))
+  if (!prefix.empty() || (start.empty() && end.empty())) record.prefix = prefix;
+  record.start = start;
+  record.end = end;
+  if (principal != nullptr && !principal->grants->allows_range(verb, bucket, {prefix, start, end}))
     return deny(audited(call), record,
                 in_bucket("all requested keys of ", bucket) + ": narrow them with a prefix");
   audit_data(call, record);
@@ -123,6 +133,22 @@ std::optional<Problem> check_bucket(const Call& call, Verb verb, std::string_vie
 std::optional<Problem> check_cluster(const Call& call, Verbs verbs) {
   if (call.caller.may(verbs)) return std::nullopt;
   return deny(audited(call), record_about(verbs, {}), {});
+}
+
+void audit_key(const Call& call, Verb verb, std::string_view key) {
+  AuditRecord record = record_about(verb, call.name.bucket);
+  record.key = key;
+  audit_data(call, record);
+}
+
+void audit_lease(const Call& call, std::string_view id) {
+  AuditRecord record = record_about(Verb::lock, call.name.bucket);
+  record.lease = id;
+  audit_data(call, record);
+}
+
+bool audits_data(const Call& call) {
+  return call.caller.gate() != nullptr && call.caller.gate()->control().audits_data();
 }
 
 void charge_operations(const Call& call, std::size_t count) {
@@ -160,12 +186,12 @@ Problem deny_route(const AuditedRequest& request, const kv::KeyName& name) {
 }
 
 void audit_route_access(const Call& call) {
-  if (call.caller.principal() == nullptr) return;
+  if (!audits_data(call)) return;
   const Permission& permission = call.caller.route()->permission;
-  if (permission.scope != PermissionScope::key && permission.scope != PermissionScope::bucket)
-    return;
+  if (permission.scope != PermissionScope::key) return;
   AuditRecord record = record_about(permission.verbs, call.name.bucket);
-  if (permission.scope == PermissionScope::key) record.key = call.name.key;
+  record.key = call.name.key;
+  if (permission.verbs == Verbs(Verb::write)) record.lease = call.request.head.field("Ouro-Lease");
   audit_data(call, record);
 }
 

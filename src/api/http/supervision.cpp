@@ -14,17 +14,25 @@ namespace {
 
 std::optional<AuditRecord::Event> audit_event_of(const Route& route) {
   const Permission& permission = route.permission;
-  const bool administrative = permission.scope == Permission::Scope::cluster ||
-                              permission.verbs == Verbs(Verb::bucket_admin);
+  const bool administrative = !cluster::key_verbs.has_any(permission.verbs);
   if (administrative && permission.administers && route.method != HttpMethod::get)
     return AuditRecord::Event::change;
   if (permission.verbs == Verbs(Verb::backup)) return AuditRecord::Event::data;
   return std::nullopt;
 }
 
-std::string_view audit_outcome_of(unsigned status) {
-  if (status < 400) return "ok";
-  return status == 500 || status == 504 ? "unknown" : "failed";
+/// Credentials that are made while authentication is off still work once it is on.
+bool is_recorded(const Caller& caller) {
+  return caller.principal() != nullptr || caller.gate()->control().audits_data() ||
+         caller.route()->permission.verbs == Verbs(Verb::auth);
+}
+
+std::string_view audit_outcome_of(const HttpResponse& response) {
+  if (response.status < 400) return "ok";
+  // A restore that fails may have written some of its keys, whatever its status.
+  const bool indeterminate =
+      response.body.view().find(R"("indeterminate":true)") != std::string_view::npos;
+  return indeterminate || response.status == 500 || response.status == 504 ? "unknown" : "failed";
 }
 
 }  // namespace
@@ -46,9 +54,9 @@ Task<HttpResponse> run_supervised(RouteRunner run, Call call) {
   std::string description;
   call.caller.describe_into(&description);
   HttpResponse response = co_await run(route, std::move(call));
-  if (const auto event = audit_event_of(route); event && caller.principal() != nullptr) {
-    AuditRecord record{*event, audit_outcome_of(response.status), response.status,
-                       route.permission.verbs, name.bucket};
+  if (const auto event = audit_event_of(route); event && is_recorded(caller)) {
+    AuditRecord record{*event, audit_outcome_of(response), response.status, route.permission.verbs,
+                       name.bucket};
     // What is not a valid name may be a whole token, sent in the place of its id.
     if (name.bucket.empty() && cluster::check_access_name("user", name.key)) record.name = name.key;
     if (!name.bucket.empty() && !name.key.empty()) record.key = name.key;

@@ -126,7 +126,8 @@ std::optional<Problem> authorize_operation(const Call& call, const strong::Opera
   if (operation.kind == KeyVerb::get || operation.kind == KeyVerb::add)
     if (auto denied = check_key(call, Verb::read, bucket, operation.key)) return denied;
   if (operation.kind == KeyVerb::get) return std::nullopt;
-  return check_key(call, Verb::write, bucket, operation.key);
+  const std::string lease = operation.lease ? strong::format_revision(*operation.lease) : "";
+  return check_write(call, operation.key, lease);
 }
 
 /// Checks both branches, since a denial must not reveal which one would run.

@@ -32,6 +32,7 @@ Task<HttpResponse> grant_lease(Call call) {
   if (!ttl) co_return problem_response(ttl.error(), call.asked);
   const strong::Outcome<strong::Lease> lease =
       co_await call.services.strong->grant_lease(*target, *ttl, strong_caller(call));
+  audit_lease(call, lease ? strong::format_revision(lease->id) : "");
   if (!lease) co_return failure_response(lease.error(), call);
   HttpResponse response = json_response(call.asked, lease_json(*lease, false), 201);
   const std::string path =
@@ -43,8 +44,10 @@ Task<HttpResponse> grant_lease(Call call) {
 Task<HttpResponse> renew_lease(Call call) {
   const Checked<strong::Target> target = strong_target(call);
   if (!target) co_return problem_response(target.error(), call.asked);
-  const strong::Outcome<strong::Lease> lease = co_await call.services.strong->renew_lease(
-      *target, revision_or_zero(call.name.key), strong_caller(call));
+  const strong::Revision id = revision_or_zero(call.name.key);
+  audit_lease(call, strong::format_revision(id));
+  const strong::Outcome<strong::Lease> lease =
+      co_await call.services.strong->renew_lease(*target, id, strong_caller(call));
   if (!lease) co_return failure_response(lease.error(), call);
   co_return json_response(call.asked, lease_json(*lease, false));
 }
@@ -64,8 +67,10 @@ Task<HttpResponse> get_lease(Call call) {
 Task<HttpResponse> revoke_lease(Call call) {
   const Checked<strong::Target> target = strong_target(call);
   if (!target) co_return problem_response(target.error(), call.asked);
-  const strong::Outcome<void> revoked = co_await call.services.strong->revoke_lease(
-      *target, revision_or_zero(call.name.key), strong_caller(call));
+  const strong::Revision id = revision_or_zero(call.name.key);
+  audit_lease(call, strong::format_revision(id));
+  const strong::Outcome<void> revoked =
+      co_await call.services.strong->revoke_lease(*target, id, strong_caller(call));
   if (!revoked) co_return failure_response(revoked.error(), call);
   co_return new_response(204, call.asked);
 }

@@ -444,6 +444,7 @@ void add_access(CLI::App& app, Chosen& chosen) {
 }
 
 std::vector<AccessFinding> access_findings(const Json& status) {
+  constexpr std::uint64_t drop_seconds = 600;  // as in the alert OuroAuditRecordsDropped
   std::vector<AccessFinding> findings;
   if (!status.is_object()) return findings;
   std::map<std::string, std::vector<std::string>> by_mode;
@@ -456,7 +457,10 @@ std::vector<AccessFinding> access_findings(const Json& status) {
                           "restore its connection to the metadata leader: ouro cluster status"});
     if (node.contains("audit_error"))
       findings.push_back({name + " cannot write its audit log: " + node.value("audit_error", ""),
-                          "free disk space, or correct audit_dir"});
+                          "free disk space, correct audit_dir, or restart the reader of stdout"});
+    else if (node.value("audit_dropped_seconds_ago", drop_seconds) < drop_seconds)
+      findings.push_back({name + " has dropped audit records in the last ten minutes",
+                          "use a faster audit destination, or narrow audit_buckets"});
   }
   if (by_mode.size() == 1 && by_mode.contains("off")) return findings;
   if (by_mode.size() == 1 && by_mode.contains("required"))

@@ -1,4 +1,5 @@
 // Applies changes of users, roles and tokens.
+#include "cluster/apply/access_text.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/access_fields.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -55,14 +56,7 @@ class AccessEdit {
     if (next_.roles.contains(name) && next_.roles.at(name) == role) return {};
     next_.roles[name] = role;
     policy_grew_ = true;
-    std::string step = "role " + name + " grants";
-    for (const Grant& grant : role.grants) {
-      step.append(&grant == &role.grants.front() ? " " : "; ").append(verbs_text(grant.verbs));
-      if (grant.bucket.empty()) continue;
-      step.append(grant.prefix.empty() ? " on bucket " : " on a prefix of bucket ");
-      step.append(grant.bucket);
-    }
-    note(role.grants.empty() ? step + " nothing" : step);
+    note(role_text(name, role));
     return {};
   }
 
@@ -82,10 +76,7 @@ class AccessEdit {
     if (next_.users.contains(name) && next_.users.at(name) == user) return {};
     next_.users[name] = user;
     policy_grew_ = true;
-    std::string step = "user " + name + (user.roles.empty() ? " has no roles" : " has the roles");
-    for (const std::string& role : user.roles) step.append(" ").append(role);
-    if (user.rate_limit != 0) step += " and a rate limit of " + std::to_string(user.rate_limit);
-    note(std::move(step));
+    note(user_text(name, user));
     return {};
   }
 

@@ -3,7 +3,6 @@
 #include "security/access_control.hpp"
 
 #include <string>
-#include <utility>
 
 namespace ouro::api {
 
@@ -32,8 +31,8 @@ void write_access(Exposition& out, const Instruments& instruments) {
   out.counter("ouro_auth_interrupted", "Streams and waits that ended because access was lost.");
   out.sample(number(counters.interrupted.value()));
   out.counter("ouro_audit_records", "Audit records, by log and outcome.");
-  for (const auto& [name, log] :
-       {std::pair("changes", &control.change_log), std::pair("access", &control.access_log)}) {
+  for (const security::AuditLog* const log : control.audit.logs()) {
+    const std::string& name = log->name();
     out.sample(number(log->written()), {{"log", name}, {"outcome", "written"}});
     out.sample(number(log->dropped()), {{"log", name}, {"outcome", "dropped"}});
   }

@@ -60,6 +60,7 @@ struct Config {
   std::string jwt_issuer, jwt_audience, jwt_jwks, jwt_jwks_ca_file, jwt_jwks_token_file;
   std::string jwt_user_claim = "sub", jwt_users;
   std::string jwt_role_claim = "groups", jwt_roles;
+  std::string audit_output = "files";
   std::string audit_dir;
   std::size_t audit_max_mib = 256;
   std::vector<std::string> audit_buckets;

@@ -53,6 +53,8 @@ class NodeAccess {
   Task<Status> start_here();
   Task<void> change_here(security::AccessSettings access, security::IdentitySettings identity);
   Task<void> close_here();
+  /// Returns false if `timeout` passes first.
+  Task<bool> flush_audit(Duration timeout);
   Task<std::string> status(std::string awaited_revision);
 
   Loop& loop_;

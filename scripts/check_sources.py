@@ -37,6 +37,12 @@ FORBIDDEN = [
      "spawn in a Nursery: detached swallows exceptions"),
 ]
 
+# Output that bypasses the escaping of stored text, and the files of the program that may write it.
+RAW_OUTPUT = re.compile(r"\bfmt::print\b|\bstd::(cout|cerr|clog|f?printf|f?puts|putchar)\b|\bfwrite\b[^;]*\bstd(out|err)\b")
+RAW_OUTPUT_ALLOWED = ("src/cli/report.cpp", "src/cli/commands/doctor.cpp")
+# A quote in such a value of a log line would start another field.
+UNESCAPED_LOG_VALUE = re.compile(r'\w=\\?"\{\}\\?"')
+
 
 def text_problems(text: str, is_header: bool):
     """(line, sentence) of what a file's text as a whole shows."""
@@ -68,6 +74,18 @@ def call_problems(code: str, name: str):
             yield line, f"{match.group().strip(' (;{')}: {instead}"
 
 
+def output_problems(text: str, name: str):
+    """(line, sentence) of output in the program that does not escape stored text."""
+    if not name.startswith("src/"):
+        return
+    if name not in RAW_OUTPUT_ALLOWED:
+        for match in RAW_OUTPUT.finditer(text):
+            yield text.count("\n", 0, match.start()) + 1, "print through cli/report.hpp"
+    if "msg=" in text:
+        for match in UNESCAPED_LOG_VALUE.finditer(text):
+            yield text.count("\n", 0, match.start()) + 1, "quote a value of a log line with {:?}"
+
+
 def function_problems(text: str):
     """(line, sentence) of functions that do not fit on a screen. Tables of values do not count."""
     for block in cpp_source.parse(text).walk():
@@ -87,7 +105,7 @@ def main(root: pathlib.Path) -> int:
         name = path.relative_to(root).as_posix()
         text = path.read_text()
         found = [*text_problems(text, path.suffix == ".hpp"), *function_problems(text),
-                 *call_problems(cpp_source.code(text), name)]
+                 *call_problems(cpp_source.code(text), name), *output_problems(text, name)]
         problems += [f"{name}:{line}: {sentence}" for line, sentence in found]
     return cpp_source.report(problems, f"{count} files are as they should be")
 

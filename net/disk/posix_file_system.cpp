@@ -1,5 +1,7 @@
 #include "net/disk/posix_file_system.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "net/disk/posix_file.hpp"
 
 #include <dirent.h>
@@ -51,15 +53,16 @@ std::string octal(mode_t mode) {
 Status check_owner_and_mode(const std::string& path, const struct stat& status) {
   const uid_t user = ::geteuid();
   if (status.st_uid != user)
-    return Error{ErrorCode::denied, path + " belongs to user " + std::to_string(status.st_uid) +
-                                        ", this process runs as " + std::to_string(user) +
-                                        ": run as its owner, or `chown " + std::to_string(user) +
-                                        " " + path + "`"};
+    return Error{ErrorCode::denied,
+                 path + " belongs to user " + std::to_string(status.st_uid) +
+                     ", this process runs as " + std::to_string(user) + ": run as its owner, or `" +
+                     shell_command(with_operands({"chown"}, {std::to_string(user), path})) + "`"};
   if ((status.st_mode & open_to_others) != 0) {
     const mode_t wanted = S_ISDIR(status.st_mode) ? directory_mode : file_mode;
-    return Error{ErrorCode::denied, path + " has mode " + octal(status.st_mode) +
-                                        ", which gives other users access: `chmod " +
-                                        octal(wanted) + " " + path + "`"};
+    return Error{ErrorCode::denied,
+                 path + " has mode " + octal(status.st_mode) +
+                     ", which gives other users access: `" +
+                     shell_command(with_operands({"chmod"}, {octal(wanted), path})) + "`"};
   }
   return {};
 }

@@ -4,8 +4,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
-#include <string>
 #include <utility>
 
 namespace ouro::cli {
@@ -13,9 +11,7 @@ namespace {
 
 void write(const api::Fact& fact) {
   const auto level = fact.kind == "dead" ? spdlog::level::warn : spdlog::level::info;
-  std::string text = fact.text;
-  std::ranges::replace(text, '"', '\'');
-  spdlog::log(level, "msg=\"{}\" event={}", text, fact.kind);
+  spdlog::log(level, "msg={:?} event={}", fact.text, fact.kind);
 }
 
 }  // namespace

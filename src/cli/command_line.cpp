@@ -1,6 +1,7 @@
 #include "cli/command_line.hpp"
 
 #include "api/http/version.hpp"
+#include "cli/arguments.hpp"
 #include "cli/backup/backup_commands.hpp"
 #include "cli/commands/access_commands.hpp"
 #include "cli/commands/cluster_examples.hpp"
@@ -12,7 +13,7 @@
 #include "cli/commands/strong_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
-#include "cli/suggest.hpp"
+#include "cli/terminal_text.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -427,16 +428,6 @@ const CLI::App& chosen_app(const CLI::App& app) {
   return *at;
 }
 
-/// What could have been written in place of `word`.
-std::string did_you_mean(const CLI::App& app, const std::string& word) {
-  std::vector<std::string> names;
-  for (const CLI::App* command : app.get_subcommands(nullptr)) names.push_back(command->get_name());
-  for (const CLI::Option* option : app.get_options())
-    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-  const std::vector<std::string_view> known(names.begin(), names.end());
-  return suggestion(word.substr(0, word.find('=')), known);
-}
-
 std::string path_of(const CLI::App& command) {
   const CLI::App* const parent = command.get_parent();
   return (parent != nullptr ? path_of(*parent) + " " : "") + command.get_name();
@@ -455,12 +446,12 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
     return Usage{done, help_of(command)};
   if (arguments.empty()) return Usage{wrong_usage, help_of(app)};
   const std::string path = path_of(command);
-  std::string text = std::string("error: ") + error.what();
+  std::string text = error.what();
   const std::vector<std::string> extra = command.remaining(true);
   if (!extra.empty() && extra.front() != "--")
-    text = "error: " + path + ": unknown argument " + extra.front() +
-           did_you_mean(command, extra.front());
-  return Usage{wrong_usage, text + "\nhint: " + path + " -h shows the usage\n"};
+    text = path + ": " + unknown_argument_text(command, extra.front());
+  return Usage{wrong_usage,
+               "error: " + escaped(text) + "\nhint: " + path + " -h shows the usage\n"};
 }
 
 }  // namespace
@@ -472,7 +463,8 @@ std::string node_by_default() {
 
 Command parse_command_line(std::vector<std::string> arguments) {
   const auto parser = std::make_unique<Parser>();
-  std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
+  std::vector<std::string> reversed = prepare_arguments(parser->app, arguments);
+  std::ranges::reverse(reversed);
   try {
     parser->app.parse(std::move(reversed));
   } catch (const CLI::ParseError& error) {

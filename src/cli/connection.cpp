@@ -1,6 +1,5 @@
 #include "cli/connection.hpp"
 
-#include "cli/commands/key_commands.hpp"
 #include "cli/process.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
@@ -83,28 +82,6 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   connection.nodes = *std::move(endpoints);
   if (by_default) connection.nodes.front().tls = has_tls_files;
   return connection;
-}
-
-std::string curl_command(const Connection& connection) {
-  const client::Credentials& credentials = connection.credentials;
-  std::string line = "curl -sS";
-  const auto add_file = [&](const char* option, const std::string& path) {
-    if (!path.empty() && connection.nodes.front().tls) line.append(option) += shell_quoted(path);
-  };
-  add_file(" --cacert ", credentials.ca_file);
-  add_file(" --cert ", credentials.cert_file);
-  add_file(" --key ", credentials.key_file);
-  if (credentials.token.empty()) return line;
-  const std::string token = connection.token_file.empty()
-                                ? "$OURO_TOKEN"
-                                : "$(cat " + shell_quoted(connection.token_file) + ")";
-  return line + " -H \"Authorization: Bearer " + token + "\"";
-}
-
-std::string curl_url(const client::Endpoint& node, const std::string& target) {
-  const std::string path = target.substr(0, target.find('?')) + "/";
-  const bool has_dots = path.find("/./") != path.npos || path.find("/../") != path.npos;
-  return (has_dots ? "--path-as-is " : "") + shell_quoted(node.url() + target);
 }
 
 }  // namespace ouro::cli

@@ -32,11 +32,4 @@ struct Connection {
 /// Errors: invalid_argument, which never quotes a secret.
 Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flags);
 
-/// "curl -sS" with the options for the credentials. It names the token's file or variable, never
-/// the token.
-std::string curl_command(const Connection& connection);
-
-/// The end of a curl command: the quoted URL, and the option that keeps "." and ".." in it.
-std::string curl_url(const client::Endpoint& node, const std::string& target);
-
 }  // namespace ouro::cli

@@ -1,5 +1,8 @@
 #include "cli/data_directory.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
+
 #include <fmt/format.h>
 
 #include <fcntl.h>
@@ -80,9 +83,11 @@ Result<std::vector<std::string>> restrict_data_directory(const std::string& dire
       errno == EACCES)
     return Error{
         ErrorCode::denied,
-        fmt::format("user {0} cannot write to the data directory {1} (owner {2}, mode {3:04o}): "
-                    "run `chown {0} {1}`, or give one of the user's groups write access",
-                    ::geteuid(), directory, status.st_uid, status.st_mode & ALLPERMS)};
+        fmt::format(
+            "user {0} cannot write to the data directory {1} (owner {2}, mode {3:04o}): "
+            "run `{4}`, or give one of the user's groups write access",
+            ::geteuid(), directory, status.st_uid, status.st_mode & ALLPERMS,
+            shell_command(with_operands({"chown"}, {std::to_string(::geteuid()), directory})))};
   const std::vector<std::filesystem::path> entries = directory_entries(directory, error);
   if (error)
     return Error{ErrorCode::io,

@@ -1,6 +1,7 @@
 #include "cli/log.hpp"
 
 #include "cli/async_output.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/log_tail.hpp"
 
 #include <fmt/chrono.h>
@@ -12,9 +13,11 @@
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <csignal>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 namespace ouro::cli {
 namespace {
@@ -23,33 +26,66 @@ constexpr std::size_t events_max = 1000;
 constexpr std::size_t queued_lines_max = 2048;
 constexpr std::size_t message_bytes_max = 8192;
 
-/// An event is known by its message: what comes before the first field after it.
-std::string_view event_of(std::string_view line) {
-  const std::size_t quote = line.starts_with("msg=\"") ? line.find('"', 5) : line.find(' ');
-  return line.substr(0, quote);
+/// Cuts the next value off `rest`. The result has no quotes, but still has its escapes.
+std::string_view next_value(std::string_view& rest) {
+  const bool quoted = rest.starts_with('"');
+  if (quoted) rest.remove_prefix(1);
+  std::size_t end = 0;
+  while (end < rest.size() && rest[end] != (quoted ? '"' : ' '))
+    end += quoted && rest[end] == '\\' ? 2U : 1U;
+  const std::string_view value = rest.substr(0, end);
+  rest.remove_prefix(std::min(end + 1, rest.size()));
+  return value;
 }
 
+/// An event is known by its message: what comes before the first field after it.
+std::string_view event_of(std::string_view line) {
+  if (line.starts_with("msg=")) line.remove_prefix(4);
+  return next_value(line);
+}
+
+/// Cuts an escape \xNN, \uNNNN or \UNNNNNNNN off `rest`, and returns its code point.
+std::optional<std::uint32_t> next_numeric_escape(std::string_view& rest) {
+  const std::size_t size = rest.starts_with("\\x")   ? 4
+                           : rest.starts_with("\\u") ? 6
+                           : rest.starts_with("\\U") ? 10
+                                                     : 0;
+  if (size == 0 || size > rest.size()) return std::nullopt;
+  std::uint32_t point = 0;
+  const char* const end = rest.data() + size;
+  if (std::from_chars(rest.data() + 2, end, point, 16).ptr != end || point > 0x10ffff ||
+      (point >= 0xd800 && point <= 0xdfff))
+    return std::nullopt;
+  rest.remove_prefix(size);
+  return point;
+}
+
+/// Printable text with the escapes of escaped() and of fmt's {:?}, as a JSON string.
 std::string json_text(std::string_view text) {
+  constexpr std::string_view same_in_json = "\"\\nrt";
   std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\')
-      out += std::string("\\") + c;
-    else if (static_cast<unsigned char>(c) < 0x20)
-      out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-    else
-      out += c;
+  while (!text.empty()) {
+    if (const std::optional<std::uint32_t> point = next_numeric_escape(text)) {
+      out += *point < 0x10000 ? fmt::format("\\u{:04x}", *point)
+                              : fmt::format("\\u{:04x}\\u{:04x}", 0xd7c0 + (*point >> 10U),
+                                            0xdc00 + (*point & 0x3ffU));
+      continue;
+    }
+    const bool is_escape =
+        text.size() > 1 && text[0] == '\\' && same_in_json.find(text[1]) != std::string_view::npos;
+    if (!is_escape && (text[0] == '"' || text[0] == '\\')) out += '\\';
+    out += text.substr(0, is_escape ? 2 : 1);
+    text.remove_prefix(is_escape ? 2 : 1);
   }
   return out + "\"";
 }
 
-/// Cuts the next value off `rest`, without its quotes.
-std::string_view next_value(std::string_view& rest) {
-  const bool quoted = rest.starts_with('"');
-  if (quoted) rest.remove_prefix(1);
-  const std::size_t end = std::min(rest.find(quoted ? '"' : ' '), rest.size());
-  const std::string_view value = rest.substr(0, end);
-  rest.remove_prefix(std::min(end + 1, rest.size()));
-  return value;
+/// `message` as one printable line of bounded size.
+std::string printable_message(std::string_view message) {
+  std::string line = escaped(message.substr(0, message_bytes_max));
+  if (line.size() <= message_bytes_max) return line;
+  line.resize(message_bytes_max);
+  return escaped(line);  // the cut may have split a character
 }
 
 std::atomic<bool> log_as_json{false};
@@ -89,8 +125,7 @@ AsyncOutput& standard_output() {
 class Sink final : public spdlog::sinks::base_sink<std::mutex> {
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    const std::string_view line(message.payload.data(),
-                                std::min(message.payload.size(), message_bytes_max));
+    const std::string line = printable_message({message.payload.data(), message.payload.size()});
     std::uint64_t left_out = 0;
     if (!limit_.admit(line, message.time, left_out)) return;
     const auto since = message.time.time_since_epoch();
@@ -114,9 +149,11 @@ void start_log(const std::string& level, const std::string& format) {
   change_log(level, format);
 }
 
-void print_status(const std::string& line) { standard_output().write(line + "\n"); }
+void print_status(const std::string& line) { standard_output().write(escaped(line) + "\n"); }
 
-void print_fatal(const std::string& what) { standard_error().write("error: " + what + "\n"); }
+void print_fatal(const std::string& what) {
+  standard_error().write("error: " + escaped(what) + "\n");
+}
 
 void flush_log() {
   constexpr std::chrono::seconds timeout{2};

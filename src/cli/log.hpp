@@ -1,4 +1,8 @@
 // How does a node write its log? One line for each event, on standard error.
+//
+// A message is logfmt. Its author quotes free text with {:?} and names with log_value(), so that
+// they cannot start another field. The formatter escapes whatever else could start another line or
+// control a terminal.
 #pragma once
 
 #include <chrono>
@@ -27,8 +31,8 @@ void flush_log();
 /// Lines lost because the reader of standard error stalled or exited.
 std::uint64_t log_lines_dropped();
 
-/// A line of "key=value" pairs, values perhaps in quotes, as a JSON object's members without the
-/// braces. What is no pair is part of "msg".
+/// A printable line of logfmt as a JSON object's members without the braces. Escapes in the values
+/// are translated. What is not a pair is part of "msg".
 std::string json_members(std::string_view pairs);
 
 /// Keeps one event that happens all the time from filling the disk.

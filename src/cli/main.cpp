@@ -22,7 +22,10 @@ namespace ouro::cli {
 namespace {
 
 int run(const Usage& usage) {
-  fmt::print(usage.exit_code == done ? stdout : stderr, "{}", usage.text);
+  if (usage.exit_code == done)
+    print_text(usage.text);
+  else
+    prompt(usage.text);
   return usage.exit_code;
 }
 
@@ -38,20 +41,31 @@ int run(const RingCommand& command) { return run_ring_command(command); }
 int run(const ClusterCommand& command) { return run_cluster_command(command); }
 int run(const RecoverCommand& command) { return run_recover_command(command); }
 int run(const EngineCommand& command) { return run_engine_command(command); }
-int run(const OtherCommand& command) try {
-  return command.run();
-} catch (const nlohmann::json::exception&) {
-  say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
-  return failed;
-}
+int run(const OtherCommand& command) { return command.run(); }
 
 int run(const VersionCommand& command) {
   if (command.json)
-    fmt::print("{{\"version\":\"{}\",\"wire_min\":{},\"wire_max\":{},\"compiler\":\"{}\"}}\n",
-               api::version(), wire_version_min, wire_version_max, __VERSION__);
+    print_text(
+        fmt::format("{{\"version\":\"{}\",\"wire_min\":{},\"wire_max\":{},\"compiler\":\"{}\"}}\n",
+                    api::version(), wire_version_min, wire_version_max, __VERSION__));
   else
-    fmt::print("ouro {}\n", api::version());
+    print_text(fmt::format("ouro {}\n", api::version()));
   return done;
+}
+
+int run_command(const Command& command) try {
+  const int code = std::visit([](const auto& chosen) { return run(chosen); }, command);
+  if (code != done || (std::fflush(stdout) == 0 && std::ferror(stdout) == 0)) return code;
+  say_error("cannot write to standard output", "");
+  return failed;
+} catch (const nlohmann::json::exception& error) {
+  constexpr int invalid_utf8_in_dump = 316;  // what was parsed is always valid
+  if (error.id == invalid_utf8_in_dump) {
+    say_error("an argument is not valid UTF-8, which JSON requires", "");
+    return wrong_usage;
+  }
+  say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
+  return failed;
 }
 
 }  // namespace
@@ -61,6 +75,5 @@ int main(int count, char** words) {
   constexpr int standard_output = 1;
   ouro::cli::want_colours(ouro::cli::is_terminal(standard_output) &&
                           ouro::cli::environment("NO_COLOR").empty());
-  const ouro::cli::Command command = ouro::cli::parse_command_line({words + 1, words + count});
-  return std::visit([](const auto& chosen) { return ouro::cli::run(chosen); }, command);
+  return ouro::cli::run_command(ouro::cli::parse_command_line({words + 1, words + count}));
 }

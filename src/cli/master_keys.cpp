@@ -1,6 +1,5 @@
 #include "cli/master_keys.hpp"
 
-#include "cli/commands/key_commands.hpp"
 #include "cli/process.hpp"
 #include "cli/secret_command.hpp"
 #include "net/os/secret_file.hpp"
@@ -36,9 +35,10 @@ Result<std::shared_ptr<const Keyring>> load_master_keys(const MasterKeySource& s
                                                 "; `ouro encryption keygen` creates a key"};
 }
 
-std::string master_key_flags(const MasterKeySource& source) {
-  if (!source.file.empty()) return " --encryption-key-file " + shell_quoted(source.file);
-  return source.command.empty() ? "" : " --encryption-key-command COMMAND";
+std::vector<std::string> master_key_flags(const MasterKeySource& source) {
+  if (!source.file.empty()) return {"--encryption-key-file", source.file};
+  if (source.command.empty()) return {};
+  return {"--encryption-key-command", "COMMAND"};
 }
 
 void disable_core_dumps() {

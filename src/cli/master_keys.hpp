@@ -7,6 +7,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ouro::cli {
 
@@ -26,8 +27,8 @@ constexpr std::chrono::seconds key_command_timeout{10};
 /// neither the keys nor the command's arguments or output.
 Result<std::shared_ptr<const Keyring>> load_master_keys(const MasterKeySource& source);
 
-/// The flag that names `source` in a suggested command line, after a space; empty if it is not set.
-std::string master_key_flags(const MasterKeySource& source);
+/// The words that name `source` in a suggested command line; none if it is not set.
+std::vector<std::string> master_key_flags(const MasterKeySource& source);
 
 /// Keeps this process from writing a core dump, which would contain keys and plaintext.
 void disable_core_dumps();

@@ -3,6 +3,7 @@ subdir('interchange')
 cli_units = {
   'cli_server': files(
     'access_config.cpp',
+    'arguments.cpp',
     'async_output.cpp',
     'cluster_log.cpp',
     'command_line.cpp',
@@ -41,6 +42,7 @@ cli_units = {
     'commands/command_set.cpp',
     'commands/completion.cpp',
     'commands/config.cpp',
+    'commands/curl_line.cpp',
     'commands/doctor.cpp',
     'commands/edit.cpp',
     'commands/encryption_commands.cpp',

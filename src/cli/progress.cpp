@@ -1,11 +1,11 @@
 #include "cli/progress.hpp"
 
 #include "cli/process.hpp"
+#include "cli/report.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 namespace ouro::cli {
@@ -37,7 +37,7 @@ Progress::Progress(std::string what, std::uint64_t total)
       next_(began_ + (terminal_ ? 1s : 10s)) {}
 
 Progress::~Progress() {
-  if (drawn_ && terminal_) fmt::print(stderr, "\r\x1b[K");
+  if (drawn_ && terminal_) redraw_line("");
 }
 
 void Progress::set(std::uint64_t count) {
@@ -48,10 +48,9 @@ void Progress::set(std::uint64_t count) {
   const double seconds = std::chrono::duration<double>(now - began_).count();
   const std::string line = progress_line(what_, count, total_, seconds);
   if (terminal_)
-    fmt::print(stderr, "\r{}\x1b[K", line);
+    redraw_line(line);
   else
-    fmt::print(stderr, "{}\n", line);
-  std::fflush(stderr);
+    say(line);
 }
 
 Waiting::Waiting(std::string what) : what_(std::move(what)) {
@@ -73,10 +72,9 @@ void Waiting::run() {
   const auto is_over = [this] { return over_; };
   int seconds = 0;
   while (!changed_.wait_for(lock, 1s, is_over)) {
-    fmt::print(stderr, "\r{}  {} s\x1b[K", what_, ++seconds);
-    std::fflush(stderr);
+    redraw_line(fmt::format("{}  {} s", what_, ++seconds));
   }
-  if (seconds > 0) fmt::print(stderr, "\r\x1b[K");
+  if (seconds > 0) redraw_line("");
 }
 
 }  // namespace ouro::cli

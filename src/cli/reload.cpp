@@ -42,7 +42,7 @@ std::string reload_json(const Reload& reload) {
 std::string reload_text(const Reload& reload) {
   std::string text;
   for (const Reload::Change& change : reload.changed)
-    text += fmt::format("{}{}=\"{}\"", text.empty() ? "" : " ", change.name, change.to);
+    text += fmt::format("{}{}={:?}", text.empty() ? "" : " ", change.name, change.to);
   std::string names;
   for (const std::string& name : reload.restart) names += (names.empty() ? "" : ",") + name;
   if (!names.empty()) text += fmt::format("{}restart={}", text.empty() ? "" : " ", names);

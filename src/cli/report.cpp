@@ -1,5 +1,6 @@
 #include "cli/report.hpp"
 
+#include "cli/process.hpp"
 #include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
@@ -13,22 +14,52 @@ namespace {
 
 bool colours_wanted = false;
 
-/// Escapes a cell, except for the colour that state_word() gave it.
-std::string escaped_cell(const std::string& cell) {
-  constexpr std::size_t colour_size = 5, reset_size = 4;
-  if (cell.starts_with('\x1b') && cell.size() > colour_size + reset_size) {
-    const std::string word = cell.substr(colour_size, cell.size() - colour_size - reset_size);
-    if (state_word(escaped(word)) == cell) return cell;
+/// Applies `escape` to `text`, except for the colours that state_word() gave to words in it.
+std::string escaped_around_colours(std::string_view text, std::string (*escape)(std::string_view)) {
+  constexpr std::string_view start = "\x1b[3", reset = "\x1b[0m";
+  constexpr std::size_t colour_size = 5, coloured_size_max = 64;
+  std::string out;
+  for (std::size_t at = text.find(start); colours_wanted && at != std::string_view::npos;) {
+    const std::size_t end = text.substr(at, coloured_size_max).find(reset, colour_size);
+    if (end != std::string_view::npos) {
+      const std::string coloured =
+          state_word(escaped(text.substr(at + colour_size, end - colour_size)));
+      if (coloured.starts_with(start) && text.substr(at).starts_with(coloured)) {
+        out.append(escape(text.substr(0, at))).append(coloured);
+        text.remove_prefix(at + coloured.size());
+        at = text.find(start);
+        continue;
+      }
+    }
+    at = text.find(start, at + 1);
   }
-  return escaped(cell);
+  return out + escape(text);
+}
+
+bool write_bytes(std::FILE* stream, std::string_view bytes) {
+  return bytes.empty() || std::fwrite(bytes.data(), 1, bytes.size(), stream) == bytes.size();
 }
 
 }  // namespace
 
-void say(std::string_view line) {
-  fmt::print(stderr, "{}\n", escaped_lines(line));
-  std::fflush(stderr);
+bool print_text(std::string_view text) {
+  return write_bytes(stdout, escaped_around_colours(text, escaped_lines));
 }
+
+bool print_data(std::string_view bytes) {
+  static const bool terminal = is_terminal(fileno(stdout));
+  return terminal ? write_bytes(stdout, escaped_lines(bytes)) : write_bytes(stdout, bytes);
+}
+
+void clear_screen() { write_bytes(stdout, "\x1b[H\x1b[2J"); }
+
+void say(std::string_view line) { write_bytes(stderr, escaped(line) + "\n"); }
+
+void say_lines(std::string_view text) { write_bytes(stderr, escaped_lines(text) + "\n"); }
+
+void prompt(std::string_view text) { write_bytes(stderr, escaped_lines(text)); }
+
+void redraw_line(std::string_view line) { write_bytes(stderr, "\r" + escaped(line) + "\x1b[K"); }
 
 void say_error(std::string_view what, std::string_view hint) {
   say(fmt::format("error: {}", what));
@@ -36,8 +67,7 @@ void say_error(std::string_view what, std::string_view hint) {
 }
 
 bool agreed(std::string_view question) {
-  fmt::print(stderr, "{} [y/N] ", question);
-  std::fflush(stderr);
+  prompt(fmt::format("{} [y/N] ", question));
   char answer[8] = "";
   if (std::fgets(answer, sizeof answer, stdin) == nullptr) return false;
   return answer[0] == 'y' || answer[0] == 'Y';
@@ -45,7 +75,7 @@ bool agreed(std::string_view question) {
 
 std::string size_text(std::uint64_t bytes) {
   constexpr std::array<const char*, 4> units{"KiB", "MiB", "GiB", "TiB"};
-  if (bytes < 1024) return fmt::format("{} bytes", bytes);
+  if (bytes < 1024) return fmt::format("{} byte{}", bytes, bytes == 1 ? "" : "s");
   double size = static_cast<double>(bytes) / 1024;
   std::size_t unit = 0;
   for (; size >= 1024 && unit + 1 < units.size(); ++unit) size /= 1024;
@@ -80,7 +110,7 @@ std::size_t shown_width(std::string_view text) {
 std::string aligned(const std::vector<std::vector<std::string>>& raw_rows) {
   std::vector<std::vector<std::string>> rows = raw_rows;
   for (auto& row : rows)
-    for (std::string& cell : row) cell = escaped_cell(cell);
+    for (std::string& cell : row) cell = escaped_around_colours(cell, escaped);
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));

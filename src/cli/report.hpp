@@ -1,5 +1,6 @@
-// How does the command speak to its user? Data on standard output, everything else on standard
-// error.
+// The command's one output path: results on standard output, everything else on standard error.
+// It escapes control characters (cli/terminal_text.hpp), so that stored text cannot control a
+// terminal. Where a function keeps line feeds, pass stored text through escaped() or aligned().
 #pragma once
 
 #include <cstddef>
@@ -10,8 +11,28 @@
 
 namespace ouro::cli {
 
-/// A line on standard error.
+/// Lines for people, or JSON, on standard output. Keeps line feeds, tabs and the colours of
+/// state_word(). False if the write failed; main() also reports that.
+bool print_text(std::string_view text);
+
+/// Data that the user asked for, on standard output: exact in a pipe or a file, and escaped except
+/// for line feeds and tabs on a terminal. False if the write failed.
+bool print_data(std::string_view bytes);
+
+/// Clears standard output, which must be a terminal.
+void clear_screen();
+
+/// One line on standard error.
 void say(std::string_view line);
+
+/// The same for several lines.
+void say_lines(std::string_view text);
+
+/// Text on standard error that the user's answer will follow.
+void prompt(std::string_view text);
+
+/// Replaces the current line of standard error, which must be a terminal.
+void redraw_line(std::string_view line);
 
 /// "error: what", and "hint: next step" below it when there is one.
 void say_error(std::string_view what, std::string_view hint);

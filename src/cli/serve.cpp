@@ -2,6 +2,7 @@
 
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
+#include "base/log_value.hpp"
 #include "cli/access_config.hpp"
 #include "cli/cluster_log.hpp"
 #include "cli/data_directory.hpp"
@@ -91,7 +92,7 @@ node::NodeConfig node_config(const Config& config) {
 /// is complete at every moment, so nothing is lost by it. On any thread.
 [[noreturn]] void leave(const Status& status) {
   if (!status) {
-    spdlog::error("msg=\"node shutting down\" why=\"{}\"", to_string(status.error()));
+    spdlog::error("msg=\"node shutting down\" why={:?}", to_string(status.error()));
     print_fatal(status.error().message);
   }
   flush_log();  // other threads may still log
@@ -105,8 +106,8 @@ void tell_overruled(const cluster::Node& wish, const std::string& name, const cl
                        std::string_view how) {
     spdlog::warn(
         "msg=\"setting ignored: the cluster metadata has a different value\" setting={} "
-        "configured=\"{}\" is=\"{}\" how_to_change=\"{}\"",
-        setting, configured, is, how);
+        "configured={:?} is={:?} how_to_change={:?}",
+        setting, fmt::to_string(configured), fmt::to_string(is), how);
   };
   const cluster::Node usual;
   if (!wish.name.empty() && wish.name != name) tell("name", wish.name, name, "join as a new node");
@@ -146,7 +147,7 @@ class Run {
   /// What is under way is still answered.
   void leave_cluster(const std::string& why) {
     if (ending_) return;
-    spdlog::info("msg=\"node shutting down\" why=\"{}\"", why);
+    spdlog::info("msg=\"node shutting down\" why={:?}", why);
     print_now(why);
     ending_ = true;
     nursery_.spawn(drain());
@@ -166,7 +167,7 @@ class Run {
     } else {
       outcome.error = read.error().message;
       spdlog::warn(
-          "msg=\"configuration reload failed; the previous settings remain in effect\" why=\"{}\"",
+          "msg=\"configuration reload failed; the previous settings remain in effect\" why={:?}",
           outcome.error);
     }
     co_return reload_json(outcome);
@@ -316,7 +317,7 @@ class Run {
     for (const PeerPlace& place : config_.join)
       places += fmt::format("{}{}:{}", places.empty() ? "" : ", ", place.host, place.port);
     spdlog::info(
-        "msg=\"requesting to join the cluster, unless already a member\" asks=\"{}\" data=\"{}\"",
+        "msg=\"requesting to join the cluster, unless already a member\" asks={:?} data={:?}",
         places, config_.data_dir);
     print_now("contacting " + places + " to join the cluster");
   }
@@ -330,9 +331,9 @@ class Run {
     spans_.name_node(name);
     spdlog::info(
         "msg=\"node started\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
-        "data=\"{}\"",
-        api::version(), name, identity.cluster, identity.boot, *config_.bind, self.http_port,
-        *config_.bind, self.peer_port, config_.data_dir);
+        "data={:?}",
+        api::version(), log_value(name), identity.cluster, identity.boot, *config_.bind,
+        self.http_port, *config_.bind, self.peer_port, config_.data_dir);
     const std::string serving =
         fmt::format("{} serves {}://{}:{} (peer port {}), data in {}", name,
                     tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
@@ -342,7 +343,8 @@ class Run {
     tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
-    spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}", name);
+    spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}",
+                 log_value(name));
     print_now(name + " has joined and owns no data yet; run ouro cluster plan");
   }
 

@@ -151,13 +151,13 @@ std::optional<std::chrono::seconds> SpanExport::send(const std::vector<Span>& ba
     const PartialSuccess partial = parse_partial_success(answer->body);
     const std::uint64_t rejected = std::min<std::uint64_t>(partial.rejected, batch.size());
     if (rejected > 0 || !partial.message.empty())
-      spdlog::warn(R"(msg="the trace collector reports a partial success" rejected={} why="{}")",
+      spdlog::warn(R"(msg="the trace collector reports a partial success" rejected={} why={:?})",
                    rejected, partial.message);
     dropped.add(rejected);
     sent.add(batch.size() - rejected);
     return std::nullopt;
   }
-  spdlog::warn("msg=\"cannot export traces to the collector\" collector={}:{} why=\"{}\"",
+  spdlog::warn("msg=\"cannot export traces to the collector\" collector={}:{} why={:?}",
                collector.host, collector.port,
                answer ? "status " + std::to_string(status) : answer.error().message);
   // Only these say that the same may be taken later.

@@ -1,6 +1,7 @@
 #include "cli/terminal_text.hpp"
 
 #include "api/http/text.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -25,29 +26,28 @@ std::uint32_t code_point(std::string_view character) {
   return point;
 }
 
-bool controls_display(std::uint32_t point) {
-  return (point >= 0x7f && point <= 0x9f) || (point >= 0x2028 && point <= 0x202e) ||
-         (point >= 0x2066 && point <= 0x2069);
-}
-
 std::string escape_all_but(std::string_view text, std::string_view kept) {
   constexpr std::string_view named = "\n\r\t", names = "nrt";
   std::string out;
   out.reserve(text.size());
   while (!text.empty()) {
+    if (const std::size_t printable = printable_size(text); printable > 0) {
+      out += text.substr(0, printable);
+      text.remove_prefix(printable);
+      continue;
+    }
     const std::size_t size = character_size(text);
     const std::string_view character = text.substr(0, size == 0 ? 1 : size);
     text.remove_prefix(character.size());
     const std::uint32_t point = code_point(character);
-    const bool is_control = point < 0x20 && kept.find(character) == kept.npos;
-    if (is_control && named.find(character) != named.npos)
-      out.append(1, '\\').append(1, names[named.find(character)]);
-    else if (is_control || size == 0)
-      out += fmt::format("\\x{:02x}", point);
-    else if (controls_display(point))
-      out += fmt::format("\\u{:04x}", point);
-    else
+    if (kept.find(character) != kept.npos)
       out += character;
+    else if (named.find(character) != named.npos)
+      out.append(1, '\\').append(1, names[named.find(character)]);
+    else if (point < 0x20 || size == 0)
+      out += fmt::format("\\x{:02x}", point);
+    else
+      out += fmt::format("\\u{:04x}", point);
   }
   return out;
 }

@@ -1,5 +1,7 @@
 #include "node/clock_log.hpp"
 
+#include "base/log_value.hpp"
+
 #include <fmt/format.h>
 
 #include <chrono>
@@ -48,9 +50,9 @@ void ClockLog::log_skews(const kv::ClockComparison& clocks) {
       sink_(true, fmt::format("msg=\"clock skew: a node's clock differs from the majority's time, "
                               "which is used instead; check its time synchronization\" node={} "
                               "seconds={}",
-                              name_of_(node), signed_seconds(skew)));
+                              log_value(name_of_(node)), signed_seconds(skew)));
     if (clocks.agreed && size < kv::clock_tolerance && skewed_.erase(node) > 0)
-      sink_(false, "msg=\"clock skew ended\" node=" + name_of_(node));
+      sink_(false, "msg=\"clock skew ended\" node=" + log_value(name_of_(node)));
   }
 }
 

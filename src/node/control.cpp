@@ -411,7 +411,7 @@ Task<void> Control::register_run() {
     if (done.error().code == ErrorCode::denied) co_await remember_refusal(done.error().message);
     if (is_refusal(done.error().code)) co_return failed_(done.error());
     spdlog::warn(
-        "msg=\"this boot is not registered yet, so other nodes coordinate its writes\" why=\"{}\"",
+        "msg=\"this boot is not registered yet, so other nodes coordinate its writes\" why={:?}",
         to_string(done.error()));
     co_await registering_->wait_until(loop.clock().now() + look_again);
   }

@@ -57,7 +57,7 @@ Task<void> PeerKeyRegistry::record_own_key() {
   const auto recorded = co_await metadata_.propose(std::move(command), deadline);
   recording_ = false;
   if (!recorded)
-    spdlog::warn(R"(msg="this node's TLS key is not recorded in the metadata yet" why="{}")",
+    spdlog::warn(R"(msg="this node's TLS key is not recorded in the metadata yet" why={:?})",
                  recorded.error().message);
 }
 

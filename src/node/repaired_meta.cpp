@@ -84,7 +84,7 @@ Status forget(engine::Db& meta, const Result<Standing>& standing, const NodeConf
   while (number == 0) number = random.next();
   spdlog::warn(
       "msg=\"the metadata of this node was repaired: waiting for a majority of the other voters to "
-      "readmit it\" directory=\"{}\"",
+      "readmit it\" directory={:?}",
       config.directory);
   return raft::forget_promises(meta, raft_table, number);
 }

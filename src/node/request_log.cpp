@@ -17,7 +17,7 @@ void RequestLog::note(const api::Trouble& trouble, Instant now) {
   std::string more;
   if (!trouble.trace.empty()) more += fmt::format(" trace={}", trouble.trace);
   if (left_out > 0) more += fmt::format(" others={}", left_out);
-  spdlog::warn("msg=\"{}\" method={} route={} status={} ms={:.1f} request={}{}",
+  spdlog::warn("msg={:?} method={} route={} status={} ms={:.1f} request={}{}",
                trouble.status >= 500 ? "request failed" : "slow request", trouble.method,
                trouble.route, trouble.status,
                std::chrono::duration<double, std::milli>(trouble.taken).count(), trouble.request_id,

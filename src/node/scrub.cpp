@@ -24,7 +24,7 @@ Duration time_for(std::uint64_t bytes, std::size_t bytes_per_second) {
 
 void report(const std::string& name, const engine::ScrubProgress& progress) {
   for (const std::string& damage : progress.damage)
-    spdlog::error("msg=\"scrub found corrupt data\" database={} what=\"{}\"", name, damage);
+    spdlog::error("msg=\"scrub found corrupt data\" database={} what={:?}", name, damage);
   if (progress.round_complete) spdlog::debug("msg=\"scrub round complete\" database={}", name);
 }
 

@@ -30,7 +30,7 @@ constexpr std::size_t hot_keys_shown = 50;
 // With authentication, users who may see no keys can read the log.
 void tell_finding(const security::AccessControl* access, const std::string& finding) {
   const bool hidden = access->mode() != security::AuthMode::off;
-  spdlog::error("msg=\"replicas differ\" what=\"{}\"",
+  spdlog::error("msg=\"replicas differ\" what={:?}",
                 hidden ? "see ouro repair status, as a user who may list all buckets" : finding);
 }
 

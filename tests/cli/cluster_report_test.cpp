@@ -245,13 +245,13 @@ TEST_CASE("a cluster command is one request") {
   CHECK(request_of(command).body == R"({"change":7})");
   command.what = What::commit;
   command.plan = "1f";
-  CHECK(curl_line(request_of(command), client::Endpoint{"db1", 7070}) ==
-        "curl -sS -H 'Content-Type: application/json' --data-binary '{\"plan\":\"1f\"}' "
-        "http://db1:7070/v1/cluster/commit");
+  CHECK(request_of(command).target == "/v1/cluster/commit");
+  CHECK(request_of(command).body == R"({"plan":"1f"})");
 }
 
 TEST_CASE("sizes are told in the unit that fits") {
   CHECK(size_text(0) == "0 bytes");
+  CHECK(size_text(1) == "1 byte");
   CHECK(size_text(1023) == "1023 bytes");
   CHECK(size_text(1536) == "1.5 KiB");
   CHECK(size_text(std::uint64_t{1} << 50) == "1024.0 TiB");

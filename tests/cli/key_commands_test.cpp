@@ -1,4 +1,5 @@
 #include "cli/commands/key_commands.hpp"
+#include "cli/commands/curl_line.hpp"
 
 #include "cli/commands/ring_commands.hpp"
 #include "cli/exit_code.hpp"
@@ -40,16 +41,18 @@ TEST_CASE("a lost connection leaves a write open, but not a read") {
 }
 
 TEST_CASE("a curl line does what the command would") {
-  KeyCommand command;
-  command.what = KeyCommand::What::put;
-  command.bucket = "b";
-  command.key = "a b/c";
-  command.value = "it's";
-  command.content_type = "text/plain";
-  command.w = 2;
-  CHECK(curl_line(command, {"127.0.0.1", 7070}) ==
+  const Connection connection{{{"127.0.0.1", 7070}}, {}, ""};
+  const Request request{"PUT", "/v1/kv/b/a%20b/c?w=2", "it's", {{"Content-Type", "text/plain"}}};
+  CHECK(*curl_line(request, connection) ==
         "curl -sS -X PUT -H 'Content-Type: text/plain' --data-binary 'it'\\''s' "
         "'http://127.0.0.1:7070/v1/kv/b/a%20b/c?w=2'");
+}
+
+TEST_CASE("a colon in the path of a certificate does not start a password for curl") {
+  Connection connection{{{"db1", 7070}}, {}, ""};
+  connection.nodes.front().tls = true;
+  connection.credentials.cert_file = "a:b";
+  CHECK(curl_words(connection).back() == "a\\:b");
 }
 
 TEST_CASE("nodes are named in the usual ways") {

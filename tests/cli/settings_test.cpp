@@ -93,6 +93,13 @@ TEST_CASE("a line of the log becomes JSON") {
   CHECK(json_members("plain words x=1") == R"("msg":"plain words","x":"1")");
 }
 
+TEST_CASE("escapes in a value of the log become those of JSON") {
+  const std::string pairs = R"(a="x\" b=\"y\\" c="\x1b\n\u202e\U000e0001" d="\ud800 \x1)";
+  const std::string members =
+      R"("a":"x\" b=\"y\\","c":"\u001b\n\u202e\udb40\udc01","d":"\\ud800 \\x1")";
+  CHECK(json_members(pairs) == members);
+}
+
 TEST_CASE("an event that repeats is written so often and then counted") {
   LogLimit limit;
   LogLimit::Time now{};

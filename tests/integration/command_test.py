@@ -39,6 +39,21 @@ class Words(ClusterTest):
         gone = self.ouro("get", "b", "none", "--json")
         self.assertEqual((gone.returncode, json.loads(gone.stdout)["code"]), (NOT_FOUND, "not_found"))
 
+    def test_json_shows_the_expiry(self):
+        self.ouro("put", "b", "expiring", "v", "--ttl", "1h")
+        self.ouro("put", "b", "lasting", "v")
+        expires = self.cluster.nodes[0].get("expiring", bucket="b").headers["ouro-expires"]
+        self.assertEqual(json.loads(self.ouro("get", "b", "expiring", "--json").stdout)["expires"], expires)
+        self.assertNotIn("expires", json.loads(self.ouro("get", "b", "lasting", "--json").stdout))
+
+    def test_words_of_other_tools_lead_to_the_right_command(self):
+        for typed, meant in (("status", "cluster status"), ("delete b k", "del"), ("set b k v", "put"),
+                             ("bucket delete b", "drop"), ("node status", "list"),
+                             ("--timeout 1s status", "cluster status")):
+            done = self.ouro(*typed.split())
+            self.assertEqual(done.returncode, USAGE)
+            self.assertIn(f'did you mean "{meant}"?', done.stderr.decode())
+
     def test_what_a_bucket_would_be_is_told_before(self):
         would = self.ouro("bucket", "set", "maybe", "ttl=60", "--dry-run")
         self.assertEqual(would.returncode, 0, would.stderr)

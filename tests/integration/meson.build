@@ -9,6 +9,10 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
     depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+# Awkward names in output, logs and printed commands.
+test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Watches with values, and Ouro-TTL: keep.
 test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)

@@ -1,6 +1,7 @@
 #include "backup/store/aws_config.hpp"
 
 #include "backup/store/aws_profile.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -181,10 +182,12 @@ class AwsConfigSearch {
   }
 
   Error unsupported(const char* method) const {
-    return bad_aws_config(fmt::format(
-        "profile {0} uses {1}, which is not supported; use another profile with "
-        "credential_process = aws configure export-credentials --profile {0} --format process",
-        profile_name_, method));
+    return bad_aws_config(
+        fmt::format("profile {0} uses {1}, which is not supported; use another profile with "
+                    "credential_process = {2}",
+                    profile_name_, method,
+                    shell_command({"aws", "configure", "export-credentials", "--profile",
+                                   profile_name_, "--format", "process"})));
   }
 
   const S3Flags& flags_;

@@ -31,7 +31,7 @@ Json summary_json(const backup::Summary& summary) {
 }
 
 void print_backup_json(const Json& document) {
-  fmt::print("{}\n", document.dump(-1, ' ', false, Json::error_handler_t::replace));
+  print_text(fmt::format("{}\n", document.dump(-1, ' ', false, Json::error_handler_t::replace)));
 }
 
 void warn_of_missed_nodes(const backup::Summary& summary) {
@@ -62,10 +62,10 @@ int print_report(const backup::CreateReport& report, bool json) {
   if (json)
     print_backup_json(document);
   else
-    fmt::print("backup {}: {} in {}, {}; wrote {} ({}), reused {}\n", summary.id,
-               with_noun(summary.keys, "key"), with_noun(summary.buckets, "bucket"),
-               size_text(summary.bytes), with_noun(report.chunks_written, "chunk"),
-               size_text(report.bytes_written), report.chunks_reused);
+    print_text(fmt::format("backup {}: {} in {}, {}; wrote {} ({}), reused {}\n", summary.id,
+                           with_noun(summary.keys, "key"), with_noun(summary.buckets, "bucket"),
+                           size_text(summary.bytes), with_noun(report.chunks_written, "chunk"),
+                           size_text(report.bytes_written), report.chunks_reused));
   return done;
 }
 
@@ -89,7 +89,7 @@ int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
   else if (catalog.empty())
     say("there is no backup at the destination");
   else
-    fmt::print("{}", aligned(rows));
+    print_text(aligned(rows));
   return done;
 }
 
@@ -102,10 +102,10 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
     items.emplace_back(summary_json(summary))
         .update(Json{{"ok", problems.empty()}, {"problems", problems}});
     if (json) continue;
-    fmt::print("backup {}: {}\n", summary.id,
-               problems.empty() ? "ok, " + with_noun(summary.keys, "key")
-                                : with_noun(problems.size(), "problem"));
-    for (const std::string& problem : problems) fmt::print("  {}\n", escaped(problem));
+    print_text(fmt::format("backup {}: {}\n", summary.id,
+                           problems.empty() ? "ok, " + with_noun(summary.keys, "key")
+                                            : with_noun(problems.size(), "problem")));
+    for (const std::string& problem : problems) print_text(fmt::format("  {}\n", escaped(problem)));
   }
   if (json) print_backup_json(Json{{"backups", std::move(items)}});
   if (bad == 0) return done;
@@ -127,10 +127,11 @@ int print_report(const backup::RestoreReport& report, bool json) {
                            {"resumed", report.resumed},
                            {"problems", report.problems}});
   else
-    fmt::print("restored {} into {} from backup {}{}{}\n", with_noun(report.keys, "key"),
-               with_noun(report.buckets.size(), "bucket"), report.backup.id,
-               report.resumed ? "; the interrupted run had restored the others" : "",
-               report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired));
+    print_text(
+        fmt::format("restored {} into {} from backup {}{}{}\n", with_noun(report.keys, "key"),
+                    with_noun(report.buckets.size(), "bucket"), report.backup.id,
+                    report.resumed ? "; the interrupted run had restored the others" : "",
+                    report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired)));
   if (report.problems.empty()) return done;
   std::fflush(stdout);
   for (const std::string& problem : report.problems) say(problem);
@@ -150,9 +151,10 @@ int print_report(const backup::PruneReport& report, bool json) {
     return done;
   }
   const char* const verb = report.dry_run ? "would delete" : "deleted";
-  for (const std::string& id : report.deleted) fmt::print("{} backup {}\n", verb, id);
-  fmt::print("{} {} and {}; {} kept\n", verb, with_noun(report.deleted.size(), "backup"),
-             with_noun(report.chunks_deleted, "chunk"), with_noun(report.kept.size(), "backup"));
+  for (const std::string& id : report.deleted) print_text(fmt::format("{} backup {}\n", verb, id));
+  print_text(fmt::format(
+      "{} {} and {}; {} kept\n", verb, with_noun(report.deleted.size(), "backup"),
+      with_noun(report.chunks_deleted, "chunk"), with_noun(report.kept.size(), "backup")));
   return done;
 }
 

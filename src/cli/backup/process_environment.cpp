@@ -61,7 +61,7 @@ void ProcessEnvironment::wait(Duration time) {
 }
 
 void ProcessEnvironment::erase_line() {
-  if (std::exchange(drawn_, false)) fmt::print(stderr, "\r\x1b[K");
+  if (std::exchange(drawn_, false)) redraw_line("");
 }
 
 void ProcessEnvironment::notify(const std::string& message) {
@@ -90,7 +90,7 @@ void ProcessEnvironment::draw() {
   drawn_ = is_terminal(STDERR_FILENO);
   next_draw_ = now + (drawn_ ? 200ms : 10'000ms);
   if (drawn_)
-    fmt::print(stderr, "\r{}\x1b[K", line);
+    redraw_line(line);
   else
     say(line);
 }

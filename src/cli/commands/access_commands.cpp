@@ -2,6 +2,7 @@
 
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
+#include "base/shell_words.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -259,7 +260,9 @@ int run_token_create(const AccessArguments& arguments) {
         response.erase("token");
         return arguments.reach.json ? response.dump() + "\n" : std::string();
       });
-  return written ? code : token_file_failure(written, "revoke the token: ouro token revoke " + id);
+  return written ? code
+                 : token_file_failure(written, "revoke the token: " +
+                                                   shell_command({"ouro", "token", "revoke", id}));
 }
 
 int run_token_revoke(const AccessArguments& arguments) {

@@ -194,8 +194,8 @@ int bench(const BenchArguments& arguments) {
     return unavailable;
   }
   const Json document = json_of(arguments, *result);
-  fmt::print("{}", arguments.reach.json ? document.dump(2) + "\n" : text_of(document));
-  if (!arguments.compare.empty()) fmt::print(stderr, "{}", compared(document, arguments.compare));
+  print_text(arguments.reach.json ? document.dump(2) + "\n" : text_of(document));
+  if (!arguments.compare.empty()) prompt(compared(document, arguments.compare));
   return result->failed + result->lost == 0 ? done : failed;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/plural.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -51,7 +52,8 @@ std::string properties_text(const Json& properties) {
     if (name != "warnings")
       rows.push_back({name, name == "change" ? change_text(value) : value_text(value)});
     else
-      for (const Json& warning : value) warnings += "warning: " + value_text(warning) + "\n";
+      for (const Json& warning : value)
+        warnings += "warning: " + escaped(value_text(warning)) + "\n";
   }
   return aligned(rows) + warnings;
 }
@@ -161,7 +163,7 @@ int set_bucket(const BucketArguments& arguments) {
       properties.erase(eventual);
   properties.update(changes);
   if (arguments.dry_run) {
-    fmt::print("{}", arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));
+    print_text(arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));
     return done;
   }
   const Request request{

@@ -1,6 +1,7 @@
 #include "cli/commands/cluster_commands.hpp"
 
 #include "cli/commands/cluster_report.hpp"
+#include "cli/commands/curl_line.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -8,7 +9,6 @@
 #include "cli/report.hpp"
 #include "client/client.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <cstdio>
@@ -74,7 +74,7 @@ int print(const Result<std::string>& text) {
     say_error(text.error().message, "");
     return failed;
   }
-  fmt::print("{}", *text);
+  print_text(*text);
   std::fflush(stdout);
   return done;
 }
@@ -119,7 +119,7 @@ int follow(client::Client& client, bool json) {
     if (!progress) return print(progress.error());
     std::string now = progress->line + "\n";
     if (progress->runs && !json) now += obstacles(client);
-    if (now != last) fmt::print("{}", json ? answer->body : now);
+    if (now != last) print_text(json ? answer->body : now);
     last = std::move(now);
     std::fflush(stdout);
     if (!progress->runs) return done;
@@ -153,7 +153,7 @@ std::optional<int> refused_to_commit(const ClusterCommand& command, client::Clie
   if (!plan || !plan->ok()) return fail(plan, false);
   const Result<std::string> text = plan_text(plan->body);
   if (!text) return print(text);
-  say(*text);
+  say_lines(*text);
   if (agreed("Commit this plan?")) return std::nullopt;
   say("nothing was changed");
   return failed;
@@ -168,7 +168,7 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
   if (command.dry_run) return print(command.json ? before->body : doubling_text(before->body));
   const Result<std::string> text = doubling_text(before->body);
   if (!text) return print(text);
-  if (!command.json) say(*text);
+  if (!command.json) say_lines(*text);
   if (!command.yes && !is_terminal(standard_input)) {
     say_error("confirmation required, but standard input is not a terminal; nothing was changed",
               "pass --yes to confirm");
@@ -252,12 +252,11 @@ ClusterRequest request_of(const ClusterCommand& command) {
   }
 }
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
-                      std::string curl) {
-  std::string line = std::move(curl);
-  if (request.posts())
-    line += " -H 'Content-Type: application/json' --data-binary " + shell_quoted(request.body);
-  return line + " " + curl_url(node, request.target);
+int print_curl_line(const ClusterRequest& request, const Connection& connection) {
+  if (!request.posts()) return print_curl_line(Request{"GET", request.target}, connection);
+  return print_curl_line(
+      Request{"POST", request.target, request.body, {{"Content-Type", "application/json"}}},
+      connection);
 }
 
 int run_cluster_command(const ClusterCommand& command) {
@@ -266,11 +265,7 @@ int run_cluster_command(const ClusterCommand& command) {
     say_error(connection.error().message, "");
     return wrong_usage;
   }
-  if (command.curl) {
-    fmt::print("{}\n", curl_line(request_of(command), connection->nodes.front(),
-                                 curl_command(*connection)));
-    return done;
-  }
+  if (command.curl) return print_curl_line(request_of(command), *connection);
   client::Client client(connection->nodes, connection->credentials);
   return run(command, client);
 }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "cli/command_line.hpp"
-#include "client/endpoint.hpp"
 
 #include <string>
 
@@ -20,7 +19,7 @@ struct ClusterRequest {
 };
 ClusterRequest request_of(const ClusterCommand& command);
 
-std::string curl_line(const ClusterRequest& request, const client::Endpoint& node,
-                      std::string curl = "curl -sS");
+/// Prints the curl command for it, and returns the exit code.
+int print_curl_line(const ClusterRequest& request, const Connection& connection);
 
 }  // namespace ouro::cli

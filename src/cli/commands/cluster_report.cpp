@@ -1,5 +1,6 @@
 #include "cli/commands/cluster_report.hpp"
 
+#include "base/shell_words.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
 
@@ -291,20 +292,24 @@ Result<std::string> joiners_text(std::string_view json) try {
   std::string text = joins.empty() ? "no node is waiting to join\n" : action_lines(joins);
   const Json& members = cluster.at("members");
   if (members.empty()) return not_understood();
-  return text + fmt::format(
-                    "\n"
-                    "To add a node, run: ouro serve --join {} --data-dir DIR\n"
-                    "(on another machine, add --bind ADDRESS, and --security-dir or --insecure)\n"
-                    "Then: ouro cluster plan\n",
-                    members.front().at("peer").get<std::string>());
+  return text +
+         fmt::format(
+             "\n"
+             "To add a node, run: {}\n"
+             "(on another machine, add --bind ADDRESS, and --security-dir or --insecure)\n"
+             "Then: ouro cluster plan\n",
+             shell_command({"ouro", "serve", "--join",
+                            members.front().at("peer").get<std::string>(), "--data-dir", "DIR"}));
 } catch (const Json::exception&) {
   return not_understood();
 }
 
 Result<std::string> plan_text(std::string_view json) try {
   const Json plan = Json::parse(json);
-  return plan_lines(plan) + "\nTo apply it: ouro cluster commit --plan " +
-         plan.at("hash").get<std::string>() + "\n";
+  return plan_lines(plan) + "\nTo apply it: " +
+         shell_command(
+             {"ouro", "cluster", "commit", "--plan", plan.at("hash").get<std::string>()}) +
+         "\n";
 } catch (const Json::exception&) {
   return not_understood();
 }

@@ -1,6 +1,7 @@
 #include "cli/commands/command_set.hpp"
 
 #include "cli/command_line.hpp"
+#include "cli/commands/curl_line.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
@@ -106,15 +107,6 @@ Request Request::post(std::string target, const Json& document) {
   return {"POST", std::move(target), document.dump(), {{"Content-Type", "application/json"}}};
 }
 
-std::string curl_line(const Request& request, const Connection& connection) {
-  std::string line = curl_command(connection);
-  if (writes(request)) line += " -X " + request.method;
-  for (const auto& [name, value] : request.fields)
-    line += " -H " + shell_quoted(name + ": " + value);
-  if (!request.body.empty()) line += " --data-binary " + shell_quoted(request.body);
-  return line + " " + curl_url(connection.nodes.front(), request.target);
-}
-
 Result<client::Client> client_for(const Reach& reach) {
   const Result<Connection> connection = connect(reach.nodes, reach.connection);
   if (!connection) return connection.error();
@@ -146,19 +138,16 @@ int tell_failure(const Result<client::Answer>& answer, bool writes) {
 int ask_and_print(const Reach& reach, const Request& request, const Render& render) {
   const Result<Connection> connection = connect(reach.nodes, reach.connection);
   if (!connection) return tell_failure(connection.error(), false);
-  if (reach.curl) {
-    fmt::print("{}\n", curl_line(request, *connection));
-    return done;
-  }
+  if (reach.curl) return print_curl_line(request, *connection);
   client::Client client(connection->nodes, connection->credentials);
   const Result<client::Answer> answer = ask(client, reach, request);
   if (!answer || !answer->ok()) return tell_failure(answer, writes(request));
   if (reach.json) {
-    fmt::print("{}{}", answer->body, answer->body.ends_with('\n') ? "" : "\n");
+    print_text(fmt::format("{}{}", answer->body, answer->body.ends_with('\n') ? "" : "\n"));
     return done;
   }
   try {
-    fmt::print("{}", render(answer->body.empty() ? Json() : Json::parse(answer->body)));
+    print_text(render(answer->body.empty() ? Json() : Json::parse(answer->body)));
   } catch (const Json::exception&) {
     say_error("cannot parse the response; the server may be a newer Ouro or another service",
               "pass --json to print the raw response");

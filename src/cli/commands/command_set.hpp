@@ -69,8 +69,6 @@ struct Request {
   static Request post(std::string target, const Json& document);
 };
 
-std::string curl_line(const Request& request, const Connection& connection);
-
 /// The client for the nodes of --node. Error invalid_argument.
 Result<client::Client> client_for(const Reach& reach);
 

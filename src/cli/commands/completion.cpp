@@ -88,9 +88,13 @@ std::string bash_script(const CommandDoc& root) {
       "    esac\n  done\n  case \"$at $before\" in\n{2}"
       "    *) case \"$at\" in\n{3}    esac ;;\n  esac\n"
       "  [ \"${{at##* }}\" != \"$before\" ] || case \"$at\" in\n{4}  esac\n"
-      "  [[ -z $names || ${{COMP_WORDS[COMP_CWORD]}} == -* ]] || "
-      "words=\"$({0} __names $names 2>/dev/null)\"\n"
-      "  COMPREPLY=($(compgen -W \"$words\" -- \"${{COMP_WORDS[COMP_CWORD]}}\"))\n"
+      "  if [[ -z $names || ${{COMP_WORDS[COMP_CWORD]}} == -* ]]; then\n"
+      "    COMPREPLY=($(compgen -W \"$words\" -- \"${{COMP_WORDS[COMP_CWORD]}}\"))\n"
+      // compgen -W would expand the names, and run the commands in them.
+      "  else\n    COMPREPLY=()\n    while IFS= read -r word; do\n"
+      "      printf -v word %q \"$word\"\n"
+      "      [[ $word != \"${{COMP_WORDS[COMP_CWORD]}}\"* ]] || COMPREPLY+=(\"$word\")\n"
+      "    done < <({0} __names $names 2>/dev/null)\n  fi\n"
       "  [ ${{#COMPREPLY[@]}} -gt 0 ] || COMPREPLY=($(compgen -f -- "
       "\"${{COMP_WORDS[COMP_CWORD]}}\"))\n}}\ncomplete -F _{0} {0}\n",
       root.word, steps(root), option_words(root, "words=\"", "\""), choices, names_of(root));

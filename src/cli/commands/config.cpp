@@ -25,7 +25,7 @@ int show(const ConfigArguments& arguments) {
     return failed;
   }
   if (arguments.json) {
-    fmt::print("{}\n", settings_json(*config));
+    print_text(fmt::format("{}\n", settings_json(*config)));
     return done;
   }
   std::vector<std::vector<std::string>> rows{{"SETTING", "VALUE"}};
@@ -38,7 +38,7 @@ int show(const ConfigArguments& arguments) {
       rows.back().emplace_back(
           name(origin != config->origins.end() ? origin->second : Origin::standard));
   }
-  fmt::print("{}", aligned(rows));
+  print_text(aligned(rows));
   return done;
 }
 
@@ -125,12 +125,12 @@ void add_config(CLI::App& app, Chosen& chosen) {
   CLI::App& sample =
       add_command(group, "sample", "Print a commented sample configuration file", "");
   on_chosen(sample, chosen, [] {
-    fmt::print("{}", sample_file());
+    print_text(sample_file());
     return done;
   });
   CLI::App& table = add_command(group, "table", "Print the settings as a Markdown table", "");
   on_chosen(table, chosen, [] {
-    fmt::print("{}", settings_table());
+    print_text(settings_table());
     return done;
   });
 }

@@ -1,6 +1,8 @@
 // Changing a value by hand: edit and resolve. Both keep its content type, metadata and expiry.
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
@@ -204,9 +206,10 @@ int edit(const EditArguments& arguments) {
   KeyRevision revision(*client, arguments);
   if (const int code = revision.read(true); code != done) return code;
   if (revision.values().size() <= 1) return edit_and_write(revision, done);
-  say_error("the key has concurrent values",
-            fmt::format("choose or merge them first: ouro resolve {} {}", arguments.bucket,
-                        escaped(shell_quoted(arguments.key))));
+  say_error(
+      "the key has concurrent values",
+      "choose or merge them first: " +
+          shell_command(with_operands({"ouro", "resolve"}, {arguments.bucket, arguments.key})));
   return conflict;
 }
 
@@ -214,13 +217,12 @@ int edit(const EditArguments& arguments) {
 std::int64_t choose(const EditArguments& arguments, const KeyRevision& revision) {
   const std::vector<StoredValue>& values = revision.values();
   for (std::size_t i = 0; i < values.size(); ++i)
-    say(fmt::format("{}  {}  {}\n{}\n", i + 1, revision.modified(i),
-                    escaped(values[i].content_type),
-                    api::is_utf8(values[i].bytes) ? escaped(values[i].bytes) : "(not text)"));
+    say_lines(fmt::format("{}  {}  {}\n{}\n", i + 1, revision.modified(i),
+                          escaped(values[i].content_type),
+                          api::is_utf8(values[i].bytes) ? escaped(values[i].bytes) : "(not text)"));
   if (arguments.take) return *arguments.take;
   if (!is_terminal(standard_input)) return 0;
-  fmt::print(stderr, "Keep which value? [1-{}, or e to merge them in the editor] ", values.size());
-  std::fflush(stderr);
+  prompt(fmt::format("Keep which value? [1-{}, or e to merge them in the editor] ", values.size()));
   char line[16] = "";
   if (std::fgets(line, sizeof line, stdin) == nullptr) return 0;
   return line[0] == 'e' ? -1 : std::max(std::atoi(line), 0);

@@ -79,9 +79,9 @@ int run_keygen(const EncryptionArguments& arguments) {
     return failed;
   }
   if (arguments.reach.json)
-    fmt::print("{{\"active_key\":\"{}\"}}\n", key_id_text(*id));
+    print_text(fmt::format("{{\"active_key\":\"{}\"}}\n", key_id_text(*id)));
   else
-    fmt::print("{}\n", key_id_text(*id));
+    print_text(fmt::format("{}\n", key_id_text(*id)));
   say(
       fmt::format("wrote this master key to {}; back the file up, because the data cannot be read "
                   "without it",
@@ -145,7 +145,7 @@ int run_rewrite(const EncryptionArguments& arguments) {
     const bool waiting = has_rewrite_state(document, "running") ||
                          (missed > 0 && missed <= rewrite_polls_missed_max);
     if (arguments.no_wait || !waiting) {
-      fmt::print("{}", arguments.reach.json ? document.dump() + "\n" : encryption_table(document));
+      print_text(arguments.reach.json ? document.dump() + "\n" : encryption_table(document));
       if (has_rewrite_state(document, "failed")) return failed;
       if (started_everywhere && missed == 0 && !has_rewrite_state(document, "idle")) return done;
       say_error("a node did not respond or was restarted", "run the command again");

@@ -1,7 +1,8 @@
 #include "cli/commands/engine_commands.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cli/commands/engine_report.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/master_keys.hpp"
 #include "cli/process.hpp"
@@ -40,9 +41,10 @@ const char* word_of(EngineCommand::What what) {
 }
 
 std::string command_line(const EngineCommand& command, const char* word,
-                         const std::string& directory) {
-  return fmt::format("{} engine {} {}{}", invoked_as(), word, shell_quoted(directory),
-                     master_key_flags({command.key_file, command.key_command}));
+                         const std::string& directory, const std::vector<std::string>& flags = {}) {
+  std::vector<std::string> options = master_key_flags({command.key_file, command.key_command});
+  options.insert(options.end(), flags.begin(), flags.end());
+  return shell_command(with_operands({invoked_as(), "engine", word}, {directory}, options));
 }
 
 }  // namespace
@@ -84,8 +86,8 @@ int run_verify(FileSystem& files, const EngineCommand& command) {
   if (!print_all(command.json ? report.dump() + "\n" : verify_text(report))) return failed;
   if (survey->damage.empty()) return done;
   say_error(command.directory + " is corrupt",
-            command_line(command, "repair", command.directory) +
-                " --dry-run shows what can be recovered; other replicas may hold a complete copy");
+            command_line(command, "repair", command.directory, {"--dry-run"}) +
+                " shows what can be recovered; other replicas may hold a complete copy");
   return failed;
 }
 
@@ -124,8 +126,7 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
 }
 
 bool print_all(const std::string& text) {
-  if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0)
-    return true;
+  if (print_text(text) && std::fflush(stdout) == 0) return true;
   say_error("cannot write to standard output", "");
   return false;
 }

@@ -75,7 +75,7 @@ int run_import(const ImportArguments& arguments) {
   }
   Importer importer(*client, arguments.reach, arguments.dry_run);
   const std::optional<Error> error = import_records(**reader, importer);
-  say(importer.summary());
+  say_lines(importer.summary());
   if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");
   return error && importer.exit_code() == done ? failed : importer.exit_code();
 }

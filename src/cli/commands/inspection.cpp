@@ -1,6 +1,7 @@
 // Looking closely: one key, slow requests, hot keys.
 #include "cli/commands/node_commands.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -41,7 +42,7 @@ std::string key_text(const Json& key) {
   }
   text += aligned(rows);
   const Json answer = key.value("answer", Json::object());
-  if (answer.contains("why")) text += "\n" + text_of(answer.at("why")) + "\n";
+  if (answer.contains("why")) text += "\n" + escaped(text_of(answer.at("why"))) + "\n";
   return text;
 }
 

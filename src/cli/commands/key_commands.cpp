@@ -2,6 +2,9 @@
 
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
+#include "cli/commands/curl_line.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -10,7 +13,6 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -75,9 +77,9 @@ std::string next_step(const client::Answer& answer, const KeyCommand& command) {
   if (answer.indeterminate)
     return "the write may or may not have been applied: read the key before retrying";
   if (answer.code == "quorum_not_met")
-    return fmt::format("retry with {} 1, or see: ouro ring locate {} {}",
-                       command.what == KeyCommand::What::get ? "-r" : "-w",
-                       shell_quoted(command.bucket), shell_quoted(command.key));
+    return fmt::format(
+        "retry with {} 1, or see: {}", command.what == KeyCommand::What::get ? "-r" : "-w",
+        shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));
   if (answer.retryable) return "retry in a moment";
   return "";
 }
@@ -105,14 +107,12 @@ void tell_details(const client::Answer& answer) {
   line("status", std::to_string(answer.status));
   line("content-type", answer.content_type);
   line("etag", answer.etag);
+  line("expires", std::string(answer.field("Ouro-Expires")));
   line("replicas", answer.replicas);
   line("context", answer.context);
 }
 
-bool write_out(const std::string& bytes) {
-  return std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() &&
-         std::fflush(stdout) == 0;
-}
+bool write_out(const std::string& bytes) { return print_data(bytes) && std::fflush(stdout) == 0; }
 
 /// A value as it is; for people, whose prompt comes next, with the end of its line.
 bool write_value(const std::string& bytes) {
@@ -135,12 +135,13 @@ std::string answer_json(const client::Answer& answer, bool reads) {
     document.update(body);
   } else if (reads && answer.ok()) {
     document["content_type"] = answer.content_type;
+    tell("expires", std::string(answer.field("Ouro-Expires")));
     if (api::is_utf8(answer.body))
       document["value"] = answer.body;
     else
       document["value_base64"] = encode_base64(answer.body, Base64::standard);
   }
-  return document.dump() + "\n";
+  return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 int report(const Result<client::Answer>& answer, const KeyCommand& command) {
@@ -164,6 +165,25 @@ int report(const Result<client::Answer>& answer, const KeyCommand& command) {
   return code;
 }
 
+int print_key_curl_line(const KeyCommand& command, const Connection& connection) {
+  const client::Options options = options_of(command);
+  Request request{"GET", client::key_target(command.bucket, command.key, options)};
+  if (command.what == KeyCommand::What::get) return print_curl_line(request, connection);
+  request.method = command.what == KeyCommand::What::put ? "PUT" : "DELETE";
+  request.fields = options.fields;
+  if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
+  if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
+  if (options.ttl_seconds)
+    request.fields.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
+  if (command.value == "-") return print_curl_line(request, connection, "-");
+  if (command.value.starts_with('@')) {
+    const std::string file = command.value.substr(1);
+    return print_curl_line(request, connection, file.empty() || file == "-" ? "./" + file : file);
+  }
+  request.body = command.value;
+  return print_curl_line(request, connection);
+}
+
 }  // namespace
 
 int run_key_command(const KeyCommand& command) {
@@ -172,11 +192,7 @@ int run_key_command(const KeyCommand& command) {
     say_error(connection.error().message, "");
     return wrong_usage;
   }
-  if (command.curl) {
-    const std::string line =
-        curl_line(command, connection->nodes.front(), curl_command(*connection));
-    return write_out(line + "\n") ? done : failed;
-  }
+  if (command.curl) return print_key_curl_line(command, *connection);
   client::Client client(connection->nodes, connection->credentials);
   return report(perform(command, client), command);
 }
@@ -232,36 +248,6 @@ std::string access_hint(const Result<client::Answer>& answer) {
   return answer->status == 401
              ? "pass a valid token with --token-file or OURO_TOKEN, or a client certificate"
              : "the user's roles do not grant this; ouro auth can explains the decision";
-}
-
-std::string curl_line(const KeyCommand& command, const client::Endpoint& node, std::string curl) {
-  const client::Options options = options_of(command);
-  std::string line = std::move(curl);
-  if (command.what == KeyCommand::What::put) line += " -X PUT";
-  if (command.what == KeyCommand::What::del) line += " -X DELETE";
-  const auto header = [&line](const char* name, const std::string& value) {
-    line += " -H " + shell_quoted(std::string(name) + ": " + value);
-  };
-  for (const auto& [name, value] : options.fields) header(name.c_str(), value);
-  if (options.context) header("Ouro-Context", *options.context);
-  if (command.what == KeyCommand::What::put) {
-    if (options.ttl_seconds) header("Ouro-TTL", std::to_string(*options.ttl_seconds));
-    // curl would say that it sends a form.
-    header("Content-Type", options.content_type.value_or("application/octet-stream"));
-    line += " --data-binary " + shell_quoted(command.value == "-" ? "@-" : command.value);
-  }
-  return line + " " + curl_url(node, client::key_target(command.bucket, command.key, options));
-}
-
-std::string shell_quoted(const std::string& text) {
-  const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("-._~/:@%+=,").find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
-  std::string quoted = "'";
-  for (const char c : text) c == '\'' ? quoted += "'\\''" : quoted += c;
-  return quoted + "'";
 }
 
 }  // namespace ouro::cli

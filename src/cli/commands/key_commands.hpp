@@ -15,14 +15,7 @@ int run_key_command(const KeyCommand& command);
 /// What an answer means to a script: see exit_code.hpp. `writes`: the command was put or del.
 int exit_code_of(const Result<client::Answer>& answer, bool writes);
 
-/// The curl command that does the same.
-std::string curl_line(const KeyCommand& command, const client::Endpoint& node,
-                      std::string curl = "curl -sS");
-
 /// What to do about a 401, 403 or 429, or a rejected certificate. Empty for other outcomes.
 std::string access_hint(const Result<client::Answer>& answer);
-
-/// `text` as one word of a shell.
-std::string shell_quoted(const std::string& text);
 
 }  // namespace ouro::cli

@@ -15,7 +15,7 @@ std::string LogLines::next(const Json& document) {
   for (const Json& node : document.at("nodes")) {
     const std::string name = node.at("node"), trouble = node.value("error", "");
     if (!trouble.empty() && troubles_[name] != trouble)
-      troubles += fmt::format("? {}: {}\n", name, trouble);
+      troubles += fmt::format("? {}: {}\n", name, escaped(trouble));
     troubles_[name] = trouble;
     if (!trouble.empty()) continue;
     Place& shown = shown_[name];

@@ -5,6 +5,7 @@
 #include "cli/commands/node_table.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
+#include "cli/report.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -80,7 +81,7 @@ int show_log(const LogArguments& arguments) {
     const Json document = Json::parse(answer->body, nullptr, false);
     if (!document.is_object() || !document.contains("nodes"))
       return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
-    fmt::print("{}", lines.next(document));
+    print_text(lines.next(document));
   }
 }
 

@@ -2,6 +2,7 @@
 #include "cli/commands/node_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
+#include "cli/report.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -37,15 +38,13 @@ bool has_node_in(const Json& document, const std::string& state) {
 }
 
 std::string compaction_table(const Json& document) {
-  const auto mib = [](const Json& bytes) {
-    return fmt::format("{:.1f} MiB", bytes.get<double>() / (1 << 20));
-  };
   return node_rows(document, {"STATE", "FILES", "FREED", "TABLES", "ERROR"}, [&](const Json& node) {
     const std::string error = node.value("last_error", "");
     return std::vector<std::vector<std::string>>{
         {node.at("state"),
          fmt::format("{}/{}", node.value("files_done", 0), node.value("files", 0)),
-         mib(node.at("freed_bytes")), mib(node.at("table_bytes")), error.empty() ? "-" : error}};
+         size_text(node.at("freed_bytes").get<std::uint64_t>()),
+         size_text(node.at("table_bytes").get<std::uint64_t>()), error.empty() ? "-" : error}};
   });
 }
 
@@ -63,7 +62,7 @@ int run_compact(const CompactArguments& arguments) {
     const bool running = has_node_in(document, "running");
     missed = has_node_in(document, "") ? missed + 1 : 0;
     if (arguments.no_wait || (!running && (missed == 0 || missed > compaction_polls_missed_max))) {
-      fmt::print("{}", arguments.reach.json ? document.dump() + "\n" : compaction_table(document));
+      print_text(arguments.reach.json ? document.dump() + "\n" : compaction_table(document));
       // "idle" means that the node restarted or never got the request.
       const bool incomplete = has_node_in(document, "failed") || has_node_in(document, "idle");
       return missed > 0 || incomplete ? failed : done;

@@ -1,6 +1,7 @@
 #include "cli/commands/recover_command.hpp"
 
-#include "cli/commands/key_commands.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/master_keys.hpp"
@@ -61,18 +62,21 @@ struct Meta {
   }
 };
 
-std::string line(const RecoverCommand& command, const std::string& rest) {
-  return fmt::format("{} cluster recover {}{} {}", invoked_as(), shell_quoted(command.directory),
-                     master_key_flags({command.key_file, command.key_command}), rest);
+std::string lead_command(const RecoverCommand& command) {
+  std::vector<std::string> options = master_key_flags({command.key_file, command.key_command});
+  if (command.from_backup) options.emplace_back("--from-backup");
+  options.emplace_back("--lead");
+  return shell_command(
+      with_operands({invoked_as(), "cluster", "recover"}, {command.directory}, options));
 }
 
 int print(const std::string& text) {
-  fmt::print("{}", text);
+  print_text(text);
   return std::fflush(stdout) == 0 ? done : failed;
 }
 
 void advise_restore(const RecoverCommand& command) {
-  say(fmt::format(
+  say_lines(fmt::format(
       "\nNothing was changed. To restore the whole cluster from backups:\n"
       "  1. Stop every node, put its backup in place, and run this command on it.\n"
       "  2. On the node with the highest position (5.2 is higher than 4.61), and on no other:\n"
@@ -80,12 +84,12 @@ void advise_restore(const RecoverCommand& command) {
       "  3. Run the command that it prints on every other node.\n"
       "  4. Start all nodes.\n"
       "The directories that the backups replace must never be started again.",
-      line(command, "--from-backup --lead")));
+      lead_command(command)));
 }
 
 void advise(const RecoverCommand& command) {
   if (command.from_backup) return advise_restore(command);
-  say(fmt::format(
+  say_lines(fmt::format(
       "\n"
       "Nothing was changed. Continue only if a majority of these voters is permanently lost:\n"
       "  1. Stop ouro on every survivor, and run this command there.\n"
@@ -96,7 +100,7 @@ void advise(const RecoverCommand& command) {
       "  4. Start that node, then the others. Force-remove the lost nodes: ouro cluster lost "
       "NODE...\n"
       "Never start a lost node again with its old data directory.",
-      line(command, "--lead")));
+      lead_command(command)));
 }
 
 /// Nothing if it may go on.
@@ -115,7 +119,7 @@ std::optional<int> refused(const RecoverCommand& command, const std::string& que
 int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& standing) {
   if (const Status may = node::may_take_over(standing, command.from_backup); !may)
     return fail(may.error());
-  if (!command.json) say(standing_text(standing));
+  if (!command.json) say_lines(standing_text(standing));
   const auto code =
       refused(command, command.from_backup
                            ? "All changes since the backups are discarded. Does this backup have "
@@ -135,8 +139,10 @@ int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& 
   say(fmt::format(
       "This node is now the only voter. Run this on every other {}, with its own directory:",
       command.from_backup ? "node" : "survivor"));
-  const int printed = print(fmt::format("{} cluster recover DIR {}--follow {}\n", invoked_as(),
-                                        command.from_backup ? "--from-backup " : "", token));
+  std::vector<std::string> words{invoked_as(), "cluster", "recover", "DIR"};
+  if (command.from_backup) words.emplace_back("--from-backup");
+  words.insert(words.end(), {"--follow", token});
+  const int printed = print(shell_command(words) + "\n");
   say(command.from_backup ? "Then start all nodes."
                           : "Then start this node. When it is ready, start the others.");
   return printed;
@@ -150,7 +156,7 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
     return fail(may.error(), may.error().code == ErrorCode::stale_epoch
                                  ? "pass --accept-log-loss to follow it anyway"
                                  : "");
-  if (!command.json) say(standing_text(standing));
+  if (!command.json) say_lines(standing_text(standing));
   if (const auto code = refused(command, "Discard this node's metadata log?")) return *code;
   if (command.from_backup)
     if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());

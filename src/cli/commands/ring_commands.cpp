@@ -170,10 +170,7 @@ int run_ring_command(const RingCommand& command) {
   ClusterRequest request{"/v1/ring", ""};
   if (command.locate) request.target = client::locate_target(command.bucket, command.key);
   if (command.what_if) request = {"/v1/ring/what-if", question_of(command)};
-  if (command.curl) {
-    fmt::print("{}\n", curl_line(request, connection->nodes.front(), curl_command(*connection)));
-    return done;
-  }
+  if (command.curl) return print_curl_line(request, *connection);
   client::Client client(connection->nodes, connection->credentials);
   const Result<client::Answer> answer = request.posts()
                                             ? client.post(request.target, request.body, planning)
@@ -187,7 +184,7 @@ int run_ring_command(const RingCommand& command) {
     say_error(text.error().message, "");
     return failed;
   }
-  fmt::print("{}", *text);
+  print_text(*text);
   return done;
 }
 

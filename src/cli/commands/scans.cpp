@@ -36,16 +36,11 @@ std::string line_of(const Json& item, const ScanArguments& scan) {
   return line;
 }
 
-bool write_line(std::FILE* file, const std::string& line) {
-  return std::fwrite(line.data(), 1, line.size(), file) == line.size() &&
-         std::fputc('\n', file) != EOF;
-}
-
 int scan(const ScanArguments& arguments) {
   if (arguments.reach.curl)
     return ask_and_print(arguments.reach, {"GET", first_target(arguments, arguments.values)}, {});
   return for_each_key(arguments, arguments.values, [&](const Json& item) {
-    return write_line(stdout, line_of(item, arguments));
+    return print_data(line_of(item, arguments) + "\n");
   });
 }
 

@@ -1,7 +1,9 @@
 // `ouro security`: creates a cluster's CA and first credentials, and issues certificates. Offline.
+#include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "cli/tls/security_directory.hpp"
 
 #include <fmt/format.h>
@@ -25,8 +27,8 @@ int report_security_files(const SecurityArguments& arguments, const Status& stat
     say_error(status.error().message, "");
     return failed;
   }
-  fmt::print("{}\n",
-             arguments.json ? files.dump(-1, ' ', false, Json::error_handler_t::replace) : text);
+  print_text(fmt::format(
+      "{}\n", arguments.json ? files.dump(-1, ' ', false, Json::error_handler_t::replace) : text));
   return done;
 }
 
@@ -47,7 +49,9 @@ int run_security_init(const SecurityArguments& arguments) {
                {ca_key, "signs certificates; keep it off the nodes"},
                {token, "the first admin token (--token-file)"},
                {master_key, "encrypts data at rest; keep a copy in a safe place"}}) +
-          "\nNext, for each node: ouro security node NAME --host ADDRESS --dir " + arguments.dir);
+          "\nNext, for each node: " +
+          shell_command(
+              {"ouro", "security", "node", "NAME", "--host", "ADDRESS", "--dir", arguments.dir}));
 }
 
 int run_security_node(const SecurityArguments& arguments) {
@@ -60,8 +64,8 @@ int run_security_node(const SecurityArguments& arguments) {
   return report_security_files(
       arguments, directory.issue_node(arguments.name, arguments.hosts, arguments.lifetime()),
       {{"security_dir", target}},
-      fmt::format("Wrote a new key and certificate for {} to {}\n{}", arguments.name, target,
-                  next));
+      fmt::format("Wrote a new key and certificate for {} to {}\n{}", arguments.name,
+                  escaped(target), next));
 }
 
 int run_security_client(const SecurityArguments& arguments) {

@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <fstream>
 #include <set>
 #include <utility>
@@ -56,7 +55,7 @@ int call(const ApiArguments& arguments) {
   if (!client) return tell_failure(client.error(), false);
   const Result<client::Answer> answer = ask(*client, arguments.reach, request);
   if (!answer || !answer->ok()) return tell_failure(answer, arguments.method != "GET");
-  std::fwrite(answer->body.data(), 1, answer->body.size(), stdout);
+  print_data(answer->body);
   return done;
 }
 
@@ -68,7 +67,7 @@ void add_api(CLI::App& app, Chosen& chosen) {
                                   "  ouro api GET /openapi.json          list all routes");
   command.add_option("METHOD", arguments->method)
       ->required()
-      ->check(CLI::IsMember({"GET", "PUT", "POST", "DELETE"}, CLI::ignore_case));
+      ->transform(CLI::IsMember({"GET", "PUT", "POST", "DELETE"}, CLI::ignore_case));
   command.add_option("PATH", arguments->target)->required();
   command.add_option("BODY", arguments->body, "Text, @FILE, or - for standard input");
   command.add_option("-H,--header", arguments->fields,
@@ -94,7 +93,7 @@ void add_completion(CLI::App& app, Chosen& chosen) {
                                   "  ouro completion fish > ~/.config/fish/completions/ouro.fish");
   command.add_option("SHELL", *shell)->required()->check(CLI::IsMember({"bash", "zsh", "fish"}));
   on_chosen_with(app, command, chosen, [shell](const CommandDoc& root) {
-    fmt::print("{}", completion_script(root, *shell));
+    print_text(completion_script(root, *shell));
     return done;
   });
 }
@@ -112,7 +111,7 @@ int list_names(const Reach& reach, const std::string& what) {
   if (!nodes) names = fetch_used_buckets(*client, reach).names;
   for (const Json& entry : document.value(nodes ? "members" : "buckets", Json::array()))
     names.insert(entry.value("name", ""));
-  for (const std::string& name : names) fmt::print("{}\n", name);
+  for (const std::string& name : names) print_text(fmt::format("{}\n", name));
   return done;
 }
 
@@ -158,13 +157,13 @@ int show_manual(const CommandDoc& root, const ManualArguments& arguments) {
     say_error("no manual page for " + wanted, "ouro man lists them");
     return wrong_usage;
   }
-  fmt::print("{}", page->text);
+  print_text(page->text);
   return done;
 }
 
 int show_help(const CommandDoc& root, const std::vector<std::string>& words) {
   if (const CommandDoc* const command = find_command(root, words)) {
-    fmt::print("{}", help_text(*command));
+    print_text(help_text(*command));
     return done;
   }
   say_error("unknown command", "ouro help lists them");

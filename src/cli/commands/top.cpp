@@ -3,6 +3,8 @@
 #include "cli/commands/node_table.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
+#include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
 
@@ -30,8 +32,8 @@ std::string screen_of(const Json& overview) {
                       hints.value("count", 0));
   text += node_table(overview);
   for (const Json& advice : overview.value("advice", Json::array()))
-    text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""), advice.value("text", ""),
-                        advice.value("fix", ""));
+    text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""),
+                        escaped(advice.value("text", "")), escaped(advice.value("fix", "")));
   return text;
 }
 
@@ -44,14 +46,16 @@ int top(const TopArguments& arguments) {
     const Result<client::Answer> answer = ask(*client, arguments.reach, {"GET", "/v1/overview"});
     if (!answer || !answer->ok()) return tell_failure(answer, false);
     if (arguments.reach.json) {
-      fmt::print("{}", answer->body);
+      print_text(answer->body);
       std::fflush(stdout);
       continue;
     }
     const Json overview = Json::parse(answer->body, nullptr, false);
     if (!overview.is_object() || !overview.contains("nodes"))
       return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
-    fmt::print("{}{}{}", redraws ? "\x1b[H\x1b[2J" : "", screen_of(overview), redraws ? "" : "\n");
+    const std::string screen = screen_of(overview);
+    if (redraws) clear_screen();
+    print_text(redraws ? screen : screen + "\n");
     std::fflush(stdout);
   }
   return done;

@@ -45,7 +45,7 @@ std::string target_of(const WatchArguments& arguments, const std::string& cursor
 
 void print(const Json& event, const WatchArguments& arguments) {
   if (arguments.reach.json) {
-    fmt::print("{}\n", for_standard_output(event.dump()));
+    print_data(event.dump() + "\n");
     return;
   }
   std::string line = for_standard_output(listed_key(event));
@@ -54,7 +54,7 @@ void print(const Json& event, const WatchArguments& arguments) {
   };
   if (event.contains("value") || event.contains("value_base64")) append(event);
   for (const Json& sibling : event.value("values", Json::array())) append(sibling);
-  fmt::print("{:<7} {}\n", event.value("event", "put"), line);
+  print_data(fmt::format("{:<7} {}\n", event.value("event", "put"), line));
 }
 
 /// A 5xx without a code comes from a proxy whose node is gone.

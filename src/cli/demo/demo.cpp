@@ -1,12 +1,14 @@
 #include "cli/demo/demo.hpp"
 
-#include "cli/commands/key_commands.hpp"
+#include "base/shell_words.hpp"
+#include "cli/commands/curl_line.hpp"
 #include "cli/connection.hpp"
 #include "cli/demo/demo_load.hpp"
 #include "cli/demo/demo_security.hpp"
 #include "cli/demo/supervisor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/secret_file.hpp"
 #include "net/os/system_random.hpp"
@@ -22,7 +24,7 @@ namespace ouro::cli {
 namespace {
 
 void print_now(const std::string& text) {
-  fmt::print("{}", text);
+  print_text(text);
   std::fflush(stdout);
 }
 
@@ -55,19 +57,24 @@ std::vector<client::Endpoint> endpoints_of(const DemoState& state) {
   return endpoints;
 }
 
-std::string dir_option(const DemoCommand& command) {
-  return command.dir == absolute_path(DemoCommand().dir) ? "" : " --dir " + command.dir;
+/// `ouro demo WORD NODE` for this demo.
+std::string control_command(const DemoCommand& command, const char* word, const std::string& node) {
+  std::vector<std::string> words{invoked_as(), "demo", word, node};
+  if (command.dir != absolute_path(DemoCommand().dir))
+    words.insert(words.end(), {"--dir", command.dir});
+  return shell_command(words);
 }
 
 /// curl reads the header from a file, which keeps the token out of the process list.
 std::string secure_curl(const DemoState& state, const std::string& token_file) {
-  Connection connection{endpoints_of(state), state.credentials, token_file};
+  const Connection connection{endpoints_of(state), state.credentials, token_file};
   const std::string header_file = token_file + ".header";
   const std::string header = "Authorization: Bearer " + state.credentials.token + "\n";
+  std::vector<std::string> words = curl_words(connection);
   if (!net::write_credential_file(header_file, header, net::FileAccess::owner))
-    return curl_command(connection);
-  connection.credentials.token.clear();
-  return curl_command(connection) + " -H @" + shell_quoted(header_file);
+    return shell_command(words) + " " + curl_token_option(connection);
+  words.insert(words.end(), {"-H", "@" + header_file});
+  return shell_command(words);
 }
 
 /// The dashboard's address and commands to try.
@@ -86,9 +93,11 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
   if (!secure) return text;
   return text + fmt::format(
                     "Sign in to the dashboard with the token in {}\nFor the ouro command:\n"
-                    "  export OURO_NODE={} OURO_CA_FILE={} OURO_TOKEN_FILE={}\n\n",
-                    token_file, first, shell_quoted(state.credentials.ca_file),
-                    shell_quoted(token_file));
+                    "  {}\n\n",
+                    escaped(token_file),
+                    shell_command({"export", "OURO_NODE=" + first,
+                                   "OURO_CA_FILE=" + state.credentials.ca_file,
+                                   "OURO_TOKEN_FILE=" + token_file}));
 }
 
 void announce(const DemoState& state, const DemoCommand& command) {
@@ -103,22 +112,20 @@ void announce(const DemoState& state, const DemoCommand& command) {
     rows.push_back(
         {member.name, std::to_string(member.pid), member.http, member.peer, member.data_dir});
   const std::string& node = state.members[state.members.size() > 1 ? 1 : 0].name;
-  print_now(
-      aligned(rows) + "\n" + examples_for(state, token_file) +
-      fmt::format("Kill a node and start it again: {0} demo kill {1}{2} and {0} demo start {1}{2}\n"
-                  "{4}Ctrl-C stops the nodes; their data is kept in {3}\n",
-                  invoked_as(), node, dir_option(command), command.dir,
-                  command.load
-                      ? fmt::format("Generating sample traffic at {} requests/s\n", *command.load)
-                      : "To generate sample traffic, start the demo with --load\n"));
+  print_now(aligned(rows) + "\n" + examples_for(state, token_file) +
+            fmt::format("Kill a node and start it again: {0} and {1}\n"
+                        "{3}Ctrl-C stops the nodes; their data is kept in {2}\n",
+                        control_command(command, "kill", node),
+                        control_command(command, "start", node), escaped(command.dir),
+                        command.load ? fmt::format("Generating sample traffic at {} requests/s\n",
+                                                   *command.load)
+                                     : "To generate sample traffic, start the demo with --load\n"));
 }
 
 void tell(const DemoCommand& command, const DemoState::Member& member, const std::string& what) {
   if (command.json) return print_now(member_json(member));
-  const std::string next = member.pid == 0
-                               ? fmt::format("; start it again: {} demo start {}{}", invoked_as(),
-                                             member.name, dir_option(command))
-                               : "";
+  const std::string next =
+      member.pid == 0 ? "; start it again: " + control_command(command, "start", member.name) : "";
   print_now(what + next + "\n");
 }
 

@@ -1,3 +1,4 @@
+#include "base/shell_words.hpp"
 #include "cli/demo/demo.hpp"
 #include "cli/demo/demo_security.hpp"
 #include "cli/demo/supervisor.hpp"
@@ -33,8 +34,8 @@ bool runs(Pid pid, const std::string& word, const std::string& argument) {
 }
 
 Result<DemoState> read_state(FileSystem& files, const std::string& dir) {
-  const Error none{ErrorCode::not_found,
-                   "no demo is running in " + dir + ": start one with ouro demo --dir " + dir};
+  const Error none{ErrorCode::not_found, "no demo is running in " + dir + ": start one with " +
+                                             shell_command({"ouro", "demo", "--dir", dir})};
   if (!files.exists(state_file(dir))) return none;
   const Result<std::string> text = files.read_file(state_file(dir));
   if (!text) return text.error();
@@ -67,8 +68,8 @@ bool wait_for(FileSystem& files, const std::string& dir, std::chrono::millisecon
 
 Status kill_member(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
   if (member.pid == 0 || !runs(member.pid, "serve", node_config_file(dir, member.name)))
-    return invalid(member.name + " is not running: start it with " + invoked_as() + " demo start " +
-                   member.name);
+    return invalid(member.name + " is not running: start it with " +
+                   shell_command({invoked_as(), "demo", "start", member.name, "--dir", dir}));
   if (!kill_now(member.pid))
     return Error{ErrorCode::denied, fmt::format("cannot kill pid {}", member.pid)};
   const bool noticed = wait_for(files, dir, kill_max, [&member](DemoState& state) {
@@ -77,7 +78,7 @@ Status kill_member(FileSystem& files, const std::string& dir, const DemoState::M
   if (!noticed)
     return Error{ErrorCode::timeout,
                  member.name + " was killed, but the demo's supervisor has not reported its exit"};
-  fmt::print("killed {} (pid {})\n", member.name, member.pid);
+  print_text(fmt::format("killed {} (pid {})\n", member.name, member.pid));
   return {};
 }
 
@@ -98,21 +99,21 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
   if (!served)
     return Error{ErrorCode::timeout, fmt::format("{} did not become ready: see {}", member.name,
                                                  node_log_file(dir, member.name))};
-  fmt::print("started {} (pid {})\n", member.name, pid);
+  print_text(fmt::format("started {} (pid {})\n", member.name, pid));
   return {};
 }
 
 void show_status(const DemoState& state, bool json) {
   std::vector<std::vector<std::string>> rows{{"NODE", "PID", "STATE", "HTTP", "PEERS"}};
   for (const DemoState::Member& member : state.members) {
-    if (json) fmt::print("{}", member_json(member));
+    if (json) print_text(member_json(member));
     const char* const word = member.pid == 0           ? "ended"
                              : is_ready(state, member) ? "ready"
                                                        : "starts";
     rows.push_back({member.name, member.pid == 0 ? "-" : std::to_string(member.pid), word,
                     member.http, member.peer});
   }
-  if (!json) fmt::print("{}", aligned(rows));
+  if (!json) print_text(aligned(rows));
 }
 
 Status control(const DemoControlCommand& command) {

@@ -1,5 +1,7 @@
 #include "cli/interchange/files.hpp"
 
+#include "cli/report.hpp"
+
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -100,6 +102,7 @@ Error OutputFile::write_error() const {
 }
 
 Status OutputFile::write(std::string_view bytes) {
+  if (file_ == stdout) return print_data(bytes) ? Status() : write_error();
   if (std::fwrite(bytes.data(), 1, bytes.size(), file_) != bytes.size()) return write_error();
   return {};
 }

@@ -1,5 +1,7 @@
 #include "cli/lock/process_group.hpp"
 
+#include "cli/terminal_text.hpp"
+
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -92,7 +94,8 @@ Status ProcessGroup::start(std::vector<std::string> command, std::vector<std::st
   std::vector<std::string> environment = with_environment(std::move(variables));
   has_terminal_ = tcgetpgrp(STDIN_FILENO) == getpgrp();
   const Launch launch{pointers_to(command), pointers_to(environment),
-                      "error: cannot execute " + command.front() + "\n", getpid(), has_terminal_};
+                      "error: cannot execute " + escaped(command.front()) + "\n", getpid(),
+                      has_terminal_};
   const pid_t child = fork();
   if (child == 0) launch_in_child(launch);
   if (child < 0)

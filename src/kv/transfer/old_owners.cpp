@@ -1,5 +1,7 @@
 #include "kv/transfer/old_owners.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
 #include <algorithm>
@@ -58,13 +60,13 @@ Status OldOwners::enough() const {
 Error OldOwners::waits_for(std::size_t wanted) const {
   const std::string some = wanted < missing_.size() ? std::to_string(wanted) + " of " : "";
   const std::string them = missing_.size() == 1 ? "it" : "them";
-  std::string names;
-  for (const Missing& node : missing_) names += " " + node.name;
+  std::vector<std::string> names;
+  for (const Missing& node : missing_) names.push_back(node.name);
   return {ErrorCode::unreachable,
           "waiting for " + some + missing() + ": acknowledged writes may exist on only " +
               std::to_string(all_ + 1 - to_meet_) + " of " + std::to_string(all_) +
               " replicas. Bring " + them + " back, or declare " + them +
-              " lost: ouro cluster lost" + names};
+              " lost: " + shell_command(with_operands({"ouro", "cluster", "lost"}, names))};
 }
 
 }  // namespace ouro::kv

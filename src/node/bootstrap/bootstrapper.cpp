@@ -330,7 +330,7 @@ void Bootstrapper::log_waiting(const std::string& reason) {
   if (reason == logged_reason_ && now < logged_at_ + waiting_log_interval) return;
   logged_reason_ = reason;
   logged_at_ = now;
-  spdlog::warn("msg=\"waiting to bootstrap or join a cluster\" why=\"{}\"", reason);
+  spdlog::warn("msg=\"waiting to bootstrap or join a cluster\" why={:?}", reason);
 }
 
 }  // namespace ouro::node

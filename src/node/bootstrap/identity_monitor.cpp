@@ -206,7 +206,7 @@ void IdentityMonitor::note_foreign(const PeerReport& report) {
       address, report.peer.cluster, report.peer.founding, parts_.identity.cluster,
       parts_.identity.founding);
   if (std::exchange(foreign_peers_[address], text) == text) return;
-  spdlog::error("msg=\"{}\" why=\"{}\" fix=\"{}\"",
+  spdlog::error("msg={:?} why={:?} fix={:?}",
                 member ? "a member's address belongs to another cluster"
                        : "--join names a node of another cluster and has no effect",
                 text,

@@ -1,5 +1,7 @@
 #include "node/upkeep/startup_repair.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/state/identity.hpp"
 #include "cluster/state/state_view.hpp"
 #include "engine/offline/repair.hpp"
@@ -45,8 +47,9 @@ Result<std::unique_ptr<engine::Db>> open_repairing(FileSystem& files,
     const std::string advice =
         sound.error().message +
         ". This node knows of no other copy, so nothing was discarded: restore a backup, or run "
-        "`ouro engine repair " +
-        database.directory + "` to keep what is readable";
+        "`" +
+        shell_command(with_operands({"ouro", "engine", "repair"}, {database.directory})) +
+        "` to keep what is readable";
     if (!db) return Error{ErrorCode::corruption, advice};
     spdlog::error("msg=\"stored data is corrupt\" cause={:?}", advice);
     return db;

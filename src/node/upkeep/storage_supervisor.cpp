@@ -45,9 +45,9 @@ void log_change(const api::StorageIssue& before, const api::StorageIssue& now, c
                 const char* ended) {
   if (now == before) return;
   if (now.text.empty())
-    spdlog::info("msg=\"{}\"", ended);
+    spdlog::info("msg={:?}", ended);
   else
-    spdlog::error("msg=\"{}\" cause={:?} remedy={:?}", began, now.text, now.remedy);
+    spdlog::error("msg={:?} cause={:?} remedy={:?}", began, now.text, now.remedy);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "strong/routing/shard_router.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -17,9 +19,10 @@ constexpr Duration attempt_time_min = std::chrono::milliseconds(50);
 constexpr std::size_t remembered_leaders_max = 16384;
 
 Error no_shard_leader(const ShardAddress& to) {
-  return {ErrorCode::unreachable, "shard " + std::to_string(to.shard) + " of bucket " + to.bucket +
-                                      " has no reachable leader: check `ouro bucket shards " +
-                                      to.bucket + "`"};
+  return {ErrorCode::unreachable,
+          "shard " + std::to_string(to.shard) + " of bucket " + to.bucket +
+              " has no reachable leader: check `" +
+              shell_command(with_operands({"ouro", "bucket", "shards"}, {to.bucket})) + "`"};
 }
 
 }  // namespace

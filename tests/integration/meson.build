@@ -16,6 +16,10 @@ test('identity_test', find_program('python3'), args: ['-B', files('identity_test
 test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+# Awkward names in output, logs and printed commands.
+test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Watches with values, and Ouro-TTL: keep.
 test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)

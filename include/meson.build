@@ -9,7 +9,7 @@ client_library = static_library('ouro-client',
     '../src/client/sdk/bucket.cpp', '../src/client/sdk/client.cpp', '../src/client/sdk/lease.cpp',
     '../src/client/sdk/lock.cpp', '../src/client/sdk/node_pool.cpp', '../src/client/sdk/scan.cpp',
     '../src/client/sdk/target.cpp', '../src/client/sdk/transport.cpp', '../src/client/sdk/watch.cpp',
-    '../src/client/sdk/expiry.cpp'),
+    '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../net/os/secret_file.cpp'),
   dependencies: [base, curl, json, threads], override_options: light_optimization,
   build_by_default: installs, install: installs, install_tag: 'devel')
 ouro_client_dep = declare_dependency(link_with: client_library, include_directories: [public, here],

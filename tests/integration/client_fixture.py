@@ -6,8 +6,9 @@ from fault_proxy import FaultProxy
 
 
 class ClientCluster(ClusterTest):
-    """Three secure nodes, the watched buckets `eventual`, `dropped` and `strong`, and a user with data grants only.
+    """Three secure nodes, the watched buckets `eventual`, `dropped` and `strong`, and two users.
 
+    `token` has all data grants, and `reader_token` can only read and list.
     `proxy` leads to n2 without TLS. `seed` is n1, the node that tests kill.
     """
 
@@ -23,6 +24,9 @@ class ClientCluster(ClusterTest):
         cls.admin("PUT", "/v1/auth/roles/app", {"grants": [{"bucket": "*", "verbs": verbs}]})
         cls.admin("PUT", "/v1/auth/users/app", {"roles": ["app"]})
         cls.token = cls.admin("POST", "/v1/auth/tokens", {"user": "app"}).json()["token"]
+        cls.admin("PUT", "/v1/auth/roles/reader", {"grants": [{"bucket": "*", "verbs": ["read", "list"]}]})
+        cls.admin("PUT", "/v1/auth/users/reader", {"roles": ["reader"]})
+        cls.reader_token = cls.admin("POST", "/v1/auth/tokens", {"user": "reader"}).json()["token"]
         security = cls.cluster.security_dir
         issued = json.loads(run_ouro("security", "client", "app", "--dir", security, "--json").stdout)
         cls.cert_file, cls.key_file = issued["cert_file"], issued["key_file"]
@@ -42,7 +46,7 @@ class ClientCluster(ClusterTest):
     @classmethod
     def wait_for_nodes(cls):
         for node in cls.cluster.nodes:
-            app = node.with_token(cls.token)
+            app = node.with_token(cls.reader_token)  # the newer token
             wait_until(lambda: app.ask("GET", "/v1/kv/strong?limit=1&snapshot=1").status == 200, 60,
                        f"{node.name} knows the token and the strong bucket")
             app.disconnect()

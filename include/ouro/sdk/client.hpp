@@ -26,6 +26,9 @@ struct ClientOptions {
   std::chrono::milliseconds timeout = std::chrono::seconds(30);
   /// How long one node gets before the next one is tried. At most one minute.
   std::chrono::milliseconds attempt_timeout = std::chrono::seconds(5);
+  /// In place of `token`. It is read again for each request, so its token can be renewed while the
+  /// program runs.
+  std::string token_file{};
 };
 
 /// All calls block. Safe to use from any number of threads; copies share the connections.

@@ -1,6 +1,10 @@
 #include <ouro/sdk/client.hpp>
 
+#include "client/sdk/token_source.hpp"
 #include "client/sdk/transport.hpp"
+
+#include <filesystem>
+#include <system_error>
 
 namespace ouro::sdk {
 
@@ -15,6 +19,15 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   ClientOptions checked = options;
   // A token that was read from a file often ends with a newline.
   checked.token.erase(checked.token.find_last_not_of(" \r\n") + 1);
+  if (!options.token_file.empty()) {
+    if (!options.token.empty()) return invalid_call("token and token_file exclude each other");
+    std::error_code error;  // absolute() leaves symbolic links unresolved
+    checked.token_file = std::filesystem::absolute(options.token_file, error);
+    if (error) return invalid_call("cannot find " + options.token_file + ": " + error.message());
+    Outcome<std::string> token = read_token_file(checked.token_file);
+    if (!token) return token.error();
+    checked.token = *std::move(token);
+  }
   const auto uses_tls = [&checked](std::string_view host) {
     return !checked.ca_file.empty() || !checked.cert_file.empty() ||
            (!checked.token.empty() && !is_loopback_host(host));

@@ -68,7 +68,9 @@ bool back_off(unsigned failures, TimePoint deadline, Milliseconds least) {
 }
 
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
-    : options_(std::move(options)), pool_(shuffled(std::move(seeds))) {}
+    : options_(std::move(options)),
+      tokens_(options_.token, options_.token_file),
+      pool_(shuffled(std::move(seeds))) {}
 
 Outcome<Response> Transport::send(const Request& request) {
   const Milliseconds timeout = request.timeout.value_or(options_.timeout);
@@ -121,19 +123,35 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   http.fields = request.headers;
   if (!request.idempotency_key.empty())
     http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
-  if (!options_.token.empty())
-    http.fields.emplace_back("Authorization", "Bearer " + options_.token);
   http.body = request.body;
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
   if (node.tls)
     http.tls = net::HttpClientTls{options_.ca_file, options_.cert_file, options_.key_file};
   NodePool::Connection connection = pool_.take_connection(node, reconnect);
-  Result<net::HttpClientResponse> response = connection.http.send(http);
+  Result<net::HttpClientResponse> response = send_with_token(connection.http, std::move(http));
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
   if (response && !(failed && needs_reconnect(failed->failure, request.long_poll)))
     pool_.return_connection(node, std::move(connection));
   return {std::move(response), std::move(failed)};
+}
+
+Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& connection,
+                                                           net::HttpClientRequest http) {
+  std::string token = tokens_.current();
+  if (token.empty()) return connection.send(http);
+  http.fields.emplace_back("Authorization", "Bearer " + token);
+  Result<net::HttpClientResponse> response = connection.send(http);
+  if (response && response->status == 401) {
+    std::optional<std::string> other = tokens_.alternative_to(token);
+    if (!other) return response;
+    token = *std::move(other);
+    http.fields.back().second = "Bearer " + token;
+    response = connection.send(http);
+  }
+  if (response && (response->status <= 300 || response->status == 404))
+    tokens_.note_accepted(token);
+  return response;
 }
 
 void Transport::discover(const client::Endpoint& source) {

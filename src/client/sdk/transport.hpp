@@ -3,6 +3,7 @@
 
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
+#include "client/sdk/token_source.hpp"
 #include "net/http/http_client.hpp"
 
 #include <ouro/sdk/client.hpp>
@@ -76,9 +77,14 @@ class Transport {
 
   Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
                   bool reconnect);
+  /// Sends `http` with the current token, and once more if there is an alternative to a rejected
+  /// one.
+  Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,
+                                                  net::HttpClientRequest http);
   void discover(const client::Endpoint& source);
 
   const ClientOptions options_;
+  TokenSource tokens_;
   NodePool pool_;
 };
 

@@ -16,6 +16,7 @@ from urllib3.util.ssl_match_hostname import CertificateError
 from ._connections import Connections
 from ._nodes import Node, NodeList
 from ._retry import FailedAttempt, Retry, back_off, classify, new_idempotency_key
+from ._token import TokenSource
 from ._wire import Json, to_text
 from .errors import NotApplied, OutcomeUnknown
 from .values import Data
@@ -93,10 +94,10 @@ class Transport:
     urllib3 reads neither .netrc nor proxy variables. Its own retries and redirects are turned off.
     """
 
-    def __init__(self, nodes: NodeList, token: str, tls: ssl.SSLContext | None, *, discover: bool, timeout: float,
-                 attempt_timeout: float) -> None:
+    def __init__(self, nodes: NodeList, tokens: TokenSource, tls: ssl.SSLContext | None, *, discover: bool,
+                 timeout: float, attempt_timeout: float) -> None:
         self.nodes, self.timeout, self.attempt_timeout = nodes, timeout, attempt_timeout
-        self._token, self._tls, self._discovers = token, tls, discover
+        self._tokens, self._tls, self._discovers = tokens, tls, discover
         self._pools: dict[tuple[int, Node], Connections] = {}  # by process id and node
 
     def send(self, request: Request) -> Response:
@@ -147,9 +148,9 @@ class Transport:
         key = (os.getpid(), node)
         return self._pools.get(key) or self._pools.setdefault(key, Connections(node, self._tls))
 
-    def _headers(self, request: Request) -> dict[str, str]:
+    def _headers(self, request: Request, token: str) -> dict[str, str]:
         headers = {**request.headers, "Idempotency-Key": request.idempotency_key or "",
-                   "Authorization": self._token and f"Bearer {self._token}"}
+                   "Authorization": token and f"Bearer {token}"}
         if isinstance(request.body, dict):
             headers["Content-Type"] = "application/json"
         for name, value in headers.items():
@@ -160,17 +161,21 @@ class Transport:
                 for name, value in headers.items() if value or name.startswith("Ouro-Meta-")}
 
     def _attempt(self, node: Node, request: Request, timeout: float, reconnect: bool) -> Response | FailedAttempt:
-        pool, reusable = self._pool(node), False
+        pool, reusable, token = self._pool(node), False, self._tokens.current()
         connection = pool.take(fresh=reconnect)
         try:
-            outcome = self._exchange(connection.http, node, request, timeout)
+            outcome = self._exchange(connection.http, node, request, timeout, token)
+            if outcome.status == 401 and (other := self._tokens.alternative_to(token)):
+                token, outcome = other, self._exchange(connection.http, node, request, timeout, other)
+            if isinstance(outcome, Response):
+                self._tokens.note_accepted(token)
             reusable = isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll)
             return outcome
         finally:
             pool.release(connection, reusable)
 
-    def _exchange(self, http: urllib3.HTTPConnectionPool, node: Node, request: Request,
-                  timeout: float) -> Response | FailedAttempt:
+    def _exchange(self, http: urllib3.HTTPConnectionPool, node: Node, request: Request, timeout: float,
+                  token: str) -> Response | FailedAttempt:
         query = {name: value for name, value in request.query.items() if value}
         if request.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
@@ -179,8 +184,9 @@ class Transport:
         sent = time.monotonic()
         try:
             raw = http.urlopen(
-                request.method, target, body=body, headers=self._headers(request), retries=False, redirect=False,
-                timeout=urllib3.Timeout(connect=timeout, read=timeout + request.hold), enforce_content_length=True)
+                request.method, target, body=body, headers=self._headers(request, token), retries=False,
+                redirect=False, timeout=urllib3.Timeout(connect=timeout, read=timeout + request.hold),
+                enforce_content_length=True)
         except (exceptions.HTTPError, OSError) as error:
             return _transport_failure(node, error)
         headers = {name.lower(): to_text(value.encode("latin-1")) for name, value in raw.headers.items()}

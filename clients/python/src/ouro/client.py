@@ -4,6 +4,7 @@ import ssl
 from collections.abc import Iterable
 
 from ._nodes import Node, NodeList, is_loopback
+from ._token import TokenSource
 from ._transport import Transport
 from .bucket import Bucket
 
@@ -17,11 +18,13 @@ class Client:
     uses TLS if a CA or certificate is given, or if a token would leave this machine. `ca_file` replaces the system's
     CAs. With `discover`, the client learns the other members and fails over to them; turn it off behind a load
     balancer. A call starts no attempt after `timeout` seconds, and gives one node `attempt_timeout` seconds.
+
+    `token_file` is read again for each request, so its token can be renewed while the program runs.
     """
 
     def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
                  cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
-                 timeout: float = 30, attempt_timeout: float = 5) -> None:
+                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None) -> None:
         if not 0 < timeout <= 86400 or not 0 < attempt_timeout <= 60:
             raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
         if key_file and not cert_file:
@@ -29,11 +32,12 @@ class Client:
         tls = ssl.create_default_context(cafile=ca_file) if ca_file or cert_file else None
         if tls and cert_file:
             tls.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
-        seeds = [Node.parse(text.strip(), lambda host: bool(tls or (token and not is_loopback(host))))
+        tokens = TokenSource(token, token_file)
+        seeds = [Node.parse(text.strip(), lambda host: bool(tls or ((token or token_file) and not is_loopback(host))))
                  for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
         if not seeds:
             raise ValueError("nodes is empty")
-        self._transport = Transport(NodeList(seeds), token.strip(), tls, discover=discover, timeout=timeout,
+        self._transport = Transport(NodeList(seeds), tokens, tls, discover=discover, timeout=timeout,
                                     attempt_timeout=attempt_timeout)
 
     def bucket(self, name: str) -> Bucket:

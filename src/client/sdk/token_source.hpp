@@ -1,0 +1,37 @@
+// The bearer token of a client: a fixed one, or the current content of a file.
+#pragma once
+
+#include <ouro/sdk/outcome.hpp>
+
+#include <mutex>
+#include <optional>
+#include <string>
+
+namespace ouro::sdk {
+
+/// The token in a file. Fails with invalid_argument, and never quotes the content.
+Outcome<std::string> read_token_file(const std::string& path);
+
+/// Reads its file for each request, because neither a timestamp nor an inode shows every change.
+/// Thread-safe.
+class TokenSource {
+ public:
+  /// `token` is the fixed token if `path` is empty, and otherwise the file's present one.
+  TokenSource(std::string token, std::string path);
+
+  /// Empty if there is none. While the file is missing or holds no token, the one that it held
+  /// before.
+  std::string current();
+  void note_accepted(const std::string& token);
+  /// A newer token, or else the last accepted one: the file may be half written, or its token not
+  /// yet known.
+  std::optional<std::string> alternative_to(const std::string& rejected);
+
+ private:
+  const std::string path_;
+  std::mutex mutex_;  // guards everything below, which changes only if there is a file
+  std::string latest_;
+  std::string accepted_;
+};
+
+}  // namespace ouro::sdk

@@ -62,7 +62,6 @@ test_packages() {
   echo "curl talks to the servers under test"
   echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
-  echo "python3-urllib3 the HTTP library of the Python client"
   echo "flake8 lints Python"
   echo "mypy checks Python's types"
   echo "shellcheck lints shell scripts"

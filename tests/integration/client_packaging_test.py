@@ -6,7 +6,7 @@ import shutil
 from cluster import main
 from example_programs import ROOT, ExampleNode, ExamplePrograms, documented, run
 
-PYTHON = "/usr/bin/python3"  # it has the distribution's pip, setuptools and urllib3, so no package index is needed
+PYTHON = "/usr/bin/python3"  # it has the distribution's pip and setuptools, so no package index is needed
 OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 
 
@@ -52,12 +52,9 @@ class Python(ExampleNode):
 
     def test_from_a_wheel(self):
         run(PYTHON, "-m", "pip", "wheel", *OFFLINE, "./clients/python", cwd=self.checkout("source"))
-        wheel, = (self.folder / "source").glob("*.whl")
+        wheel, = (self.folder / "source").glob("ouro_client-*.whl")
         self.assertIn(f"version: '{wheel.name.split('-')[1]}'", (ROOT / "meson.build").read_text())
         self.install_and_use("from_wheel", wheel)
-
-    def test_with_the_urllib3_of_the_distribution(self):
-        run(PYTHON, "-B", ROOT / "tests" / "integration" / "python_client_test.py")
 
     def test_from_a_git_url(self):
         repository = self.checkout("repository")

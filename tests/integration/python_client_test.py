@@ -14,6 +14,7 @@ from cluster import main
 from python_client import ouro
 
 from ouro import Compare, KeyRange, Lock, Op, WriteOptions
+from ouro._blocking_runtime import run
 from ouro._connections import Connections
 from ouro._nodes import Node, NodeList
 
@@ -63,17 +64,21 @@ class Addresses(unittest.TestCase):
 
 class Pooling(unittest.TestCase):
     def test_a_drop_reaches_idle_and_busy_connections_and_is_not_repeated_at_once(self):
-        pool = Connections(Node.parse("db1"), None)
-        idle, busy = pool.take(False), pool.take(False)
+        runtime = unittest.mock.Mock(connect=unittest.mock.AsyncMock(side_effect=lambda *_: unittest.mock.Mock()))
+        pool = Connections(runtime, Node.parse("127.0.0.1"), None)
+
+        def take(fresh):
+            return run(pool.take(fresh, None))
+        idle, busy = take(False), take(False)
         pool.release(idle, True)
-        self.assertIsNot(pool.take(True), idle)
+        self.assertIsNot(take(True), idle)
         pool.drop()
         pool.release(busy, True)
-        new = pool.take(False)
+        new = take(False)
         self.assertNotIn(new, (idle, busy))
         pool.release(new, True)
         pool.drop()
-        self.assertIs(pool.take(False), new)
+        self.assertIs(take(False), new)
 
 
 class PythonClient(ClientCluster):

@@ -1,14 +1,16 @@
 """Client for the Ouro key-value store. The manual is docs/using/clients.md."""
+from .async_bucket import AsyncBucket
 from .bucket import Bucket
-from .client import Client
+from .client import AsyncClient, Client
 from .errors import Error, NotApplied, OutcomeUnknown
-from .lock import Lock
+from .lease import AsyncLease, Lease
+from .lock import AsyncLock, Lock
 from .operations import Compare, KeyRange, Op, Result, TransactionResult
-from .streams import Event, Item, Scan, Watch
+from .streams import AsyncScan, AsyncWatch, Event, Item, Scan, Watch
 from .values import DELETE, KEEP, Change, Entry, Value, WriteOptions, Written
 
 __all__ = [
-    "Bucket", "Change", "Client", "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "KeyRange",
-    "Lock", "NotApplied", "Op", "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch",
-    "WriteOptions", "Written",
+    "AsyncBucket", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncScan", "AsyncWatch", "Bucket", "Change", "Client",
+    "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "KeyRange", "Lease", "Lock", "NotApplied", "Op",
+    "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch", "WriteOptions", "Written",
 ]

@@ -4,7 +4,7 @@ import json
 import time
 from collections.abc import Iterable, Iterator
 
-from ._retry import Retry, back_off, classify, new_idempotency_key
+from ._retry import Retry, classify, new_idempotency_key
 from ._transport import Request, Transport
 from .errors import Error, NotApplied, OutcomeUnknown
 from .operations import Op, Result
@@ -48,12 +48,13 @@ def _chunks(operations: list[_Pending]) -> Iterator[list[_Pending]]:
         yield list(chunk.values())
 
 
-def _send(transport: Transport, pending: list[_Pending], reconnect: bool) -> tuple[list[_Pending], bool]:
+async def _send(transport: Transport, pending: list[_Pending], reconnect: bool,
+                timeout: float | None) -> tuple[list[_Pending], bool]:
     """Sends one request. Returns the operations to retry, and whether to do so on a new connection."""
     request = Request("POST", "/v1/batch", body={"ops": [each.json for each in pending]}, writes=True,
-                      hold=transport.attempt_timeout,  # the node may queue a batch
-                      reconnect=reconnect, sends_timeout=False)
-    response = transport.send(request)
+                      hold=transport.attempt_timeout(timeout),  # the node may queue a batch
+                      reconnect=reconnect, sends_timeout=False, timeout=timeout)
+    response = await transport.send(request)
     again, cut_off = [], None
     with request.decoding():
         for each, result in zip(pending, response.json()["results"], strict=True):
@@ -72,18 +73,19 @@ def _send(transport: Transport, pending: list[_Pending], reconnect: bool) -> tup
     return again, cut_off is not None
 
 
-def run_batch(transport: Transport, bucket: str, operations: Iterable[Op]) -> list[Result | Error]:
+async def run_batch(transport: Transport, bucket: str, operations: Iterable[Op],
+                    timeout: float | None) -> list[Result | Error]:
     """See Bucket.batch(). After a request has failed as a whole, the remaining operations are not sent."""
     everything = [_Pending(bucket, operation) for operation in operations]
     stopped: Error | None = None
     for pending in _chunks(everything):
-        deadline, reconnect = time.monotonic() + transport.timeout, False
+        deadline, reconnect = time.monotonic() + transport.timeout(timeout), False
         try:
             if stopped:
                 raise NotApplied(stopped.code, f"not sent, because an earlier request failed: {stopped.detail}")
             for rounds in itertools.count(1):
-                pending, reconnect = _send(transport, pending, reconnect)
-                if not pending or not back_off(rounds, deadline):
+                pending, reconnect = await _send(transport, pending, reconnect, timeout)
+                if not pending or not await transport.back_off(rounds, deadline):
                     break
         except Error as error:
             stopped = stopped or error

@@ -1,12 +1,12 @@
 """The connections to one address."""
 import ssl
-import threading
 import time
+import weakref
+from collections import deque
 from dataclasses import dataclass
 
-import urllib3
-
-from ._nodes import Node
+from ._nodes import Node, is_numeric
+from ._runtime import Destination, Limit, Runtime, Stream, StreamError
 
 IDLE_CONNECTIONS_MAX = 32
 DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get a handshake for every request
@@ -14,55 +14,68 @@ DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get 
 
 @dataclass(frozen=True)
 class Connection:
-    http: urllib3.HTTPConnectionPool  # of one connection, so that it can be closed by itself
+    stream: Stream
     generation: int
 
 
-class Connections:
-    """No request ever waits for another's connection. Thread-safe, but not to be shared across fork()."""
+def _pop(idle: deque[Connection]) -> Connection | None:
+    try:
+        return idle.pop()
+    except IndexError:
+        return None
 
-    def __init__(self, node: Node, tls: ssl.SSLContext | None) -> None:
-        self._node = node
+
+def _close_all(idle: deque[Connection]) -> None:
+    while connection := _pop(idle):
+        connection.stream.close()
+
+
+class Connections:
+    """No request ever waits for another's connection. Thread-safe."""
+
+    def __init__(self, runtime: Runtime, node: Node, tls: ssl.SSLContext | None) -> None:
+        self._runtime, self._node = runtime, node
         self._tls = (tls or ssl.create_default_context()) if node.tls else None
         if self._tls:
-            # urllib3 1.26 does not tell the context an IP address, so urllib3 matches the host name itself.
-            self._tls.check_hostname = False
-        self._mutex = threading.Lock()
-        self._idle: list[Connection] = []
+            self._tls.hostname_checks_common_name = False
+        self._idle: deque[Connection] = deque()
         self._generation = 0  # connections of an earlier one are not reused
         self._next_drop = 0.0
+        weakref.finalize(self, _close_all, self._idle)
 
-    def take(self, fresh: bool) -> Connection:
-        """A new connection if `fresh`, or if none is idle."""
-        with self._mutex:
-            if self._idle and not fresh:
-                return self._idle.pop()
-            generation = self._generation
-        host, port = self._node.host, self._node.port
-        if not self._tls:
-            return Connection(urllib3.HTTPConnectionPool(host, port), generation)
-        return Connection(urllib3.HTTPSConnectionPool(host, port, ssl_context=self._tls, cert_reqs="CERT_REQUIRED",
-                                                      assert_hostname=host), generation)
+    async def take(self, fresh: bool, limit: Limit) -> Connection:
+        """A new connection if `fresh`, or if none is idle. Raises StreamError or Stopped."""
+        generation = self._generation
+        while not fresh and (connection := _pop(self._idle)):
+            if connection.generation == generation and connection.stream.is_idle():
+                return connection
+            connection.stream.close()
+        return Connection(await self._connect(limit), generation)
 
     def release(self, connection: Connection, reusable: bool) -> None:
-        with self._mutex:
-            if reusable and connection.generation == self._generation and len(self._idle) < IDLE_CONNECTIONS_MAX:
-                self._idle.append(connection)
-                return
-        connection.http.close()
+        if reusable and connection.generation == self._generation and len(self._idle) < IDLE_CONNECTIONS_MAX:
+            self._idle.append(connection)
+        else:
+            connection.stream.close()
 
     def drop(self) -> None:
         """Like close(), but at most once in DROP_INTERVAL_SECONDS."""
-        with self._mutex:
-            if time.monotonic() < self._next_drop:
-                return
+        if time.monotonic() >= self._next_drop:
             self._next_drop = time.monotonic() + DROP_INTERVAL_SECONDS
-        self.close()
+            self.close()
 
     def close(self) -> None:
         """Closes the idle connections now, and those in use when they are released."""
-        with self._mutex:
-            idle, self._idle = self._idle, []
-            self._generation += 1
-        for connection in idle:
-            connection.http.close()
+        self._generation += 1
+        _close_all(self._idle)
+
+    async def _connect(self, limit: Limit) -> Stream:
+        host = self._node.host
+        failure = StreamError("the name has no address")
+        for address in [host] if is_numeric(host) else await self._runtime.resolve(host, limit):
+            try:
+                return await self._runtime.connect(Destination(address, self._node.port, self._tls, self._node.name),
+                                                   limit)
+            except StreamError as error:
+                failure = failure if failure.code == "untrusted" else error
+        raise failure

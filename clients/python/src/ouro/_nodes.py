@@ -1,18 +1,22 @@
 """The nodes that a client knows, and the one that it uses."""
 import ipaddress
 import random
-import threading
 import time
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 
-def is_loopback(host: str) -> bool:
+def is_numeric(host: str) -> bool:
     try:
-        return ipaddress.ip_address(host).is_loopback
+        ipaddress.ip_address(host)
     except ValueError:
-        return host == "localhost"
+        return False
+    return True
+
+
+def is_loopback(host: str) -> bool:
+    return ipaddress.ip_address(host).is_loopback if is_numeric(host) else host == "localhost"
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,17 @@ class Node:
         host = f"[{self.host}]" if ":" in self.host else self.host
         return f"{'https' if self.tls else 'http'}://{host}:{self.port}"
 
+    @property
+    def name(self) -> str:
+        """The host without the zone of an IPv6 address, or the final dot of a DNS name."""
+        return self.host.partition("%")[0].rstrip(".")
+
+    @property
+    def host_header(self) -> str:
+        name = self.name if self.name.isascii() else self.name.encode("idna").decode()
+        host = f"[{name}]" if ":" in name else name
+        return host if self.port == (443 if self.tls else 80) else f"{host}:{self.port}"
+
 
 def _shuffled(nodes: Iterable[Node]) -> list[Node]:
     """Spreads clients over the nodes."""
@@ -46,39 +61,40 @@ def _shuffled(nodes: Iterable[Node]) -> list[Node]:
 
 
 class NodeList:
-    """Requests stay with one node until it fails, and then move to the next. Thread-safe."""
+    """Requests stay with one node until it fails, and then move to the next.
+
+    Thread-safe. Of two simultaneous changes one can be lost, and the next failure or discovery repeats it.
+    """
 
     def __init__(self, seeds: Iterable[Node]) -> None:
-        self._mutex = threading.Lock()
         self._seeds = _shuffled(seeds)
-        self._nodes = list(self._seeds)  # the node in use is first
+        self._nodes = self._seeds  # the node in use is first; the list is replaced, never changed
         self._next_discovery = 0.0
 
     def all(self) -> list[Node]:
-        with self._mutex:
-            return list(self._nodes)
+        return list(self._nodes)
 
     def pick(self, excluded: Collection[Node]) -> Node | None:
-        return next((node for node in self.all() if node not in excluded), None)
+        for node in self._nodes:
+            if node not in excluded:
+                return node
+        return None
 
     def report_failure(self, node: Node) -> None:
-        with self._mutex:
-            if node in self._nodes:
-                self._nodes.remove(node)
-                self._nodes.append(node)
+        self._nodes = sorted(self._nodes, key=lambda each: each == node)
 
     def claim_discovery(self) -> bool:
-        """True for one caller when discovery is due: a minute after a success, 5 s after a failure."""
-        with self._mutex:
-            due = time.monotonic() >= self._next_discovery
-            if due:
-                self._next_discovery = time.monotonic() + 5
-            return due
+        """True once when discovery is due: a minute after a success, 5 s after a failure."""
+        now = time.monotonic()
+        due = now >= self._next_discovery
+        if due:
+            self._next_discovery = now + 5
+        return due
 
     def set_members(self, source: Node, members: Iterable[Node]) -> None:
         """Replaces the discovered nodes. Drops those that would downgrade TLS, and another machine's loopback."""
         known = {*self._seeds, *(node for node in members if (node.tls or not source.tls)
                                  and (is_loopback(source.host) or not is_loopback(node.host)))}
-        with self._mutex:
-            self._nodes = [node for node in self._nodes if node in known] + _shuffled(known - set(self._nodes))
-            self._next_discovery = time.monotonic() + 60
+        kept = [node for node in self._nodes if node in known]
+        self._nodes = kept + _shuffled(known - set(kept))
+        self._next_discovery = time.monotonic() + 60

@@ -1,7 +1,6 @@
 """The retry policy: what a failed attempt means, and how long to pause before the next one."""
 import enum
 import secrets
-import time
 from dataclasses import dataclass
 
 from .errors import Error, NotApplied, OutcomeUnknown
@@ -60,13 +59,9 @@ def classify(status: int, document: object, retry_after: int = 0) -> FailedAttem
     return FailedAttempt(code, detail, retry, indeterminate, status, retry_after)
 
 
-def back_off(failures: int, deadline: float, least: float = 0) -> bool:
-    """Sleeps for `least` plus up to 20 ms, doubling to 1 s. Returns False at once if that would pass the deadline."""
-    pause = least + secrets.randbelow(min(10 << min(failures, 7), 1000)) / 1000
-    if time.monotonic() + pause >= deadline:
-        return False
-    time.sleep(pause)
-    return True
+def backoff_seconds(failures: int) -> float:
+    """A random pause of up to 20 ms, doubling to 1 s."""
+    return secrets.randbelow(min(10 << min(failures, 7), 1000)) / 1000
 
 
 def new_idempotency_key() -> str:

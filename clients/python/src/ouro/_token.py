@@ -3,6 +3,8 @@ import os
 import re
 import stat
 
+from ._runtime import is_from_handler, logger
+
 TOKEN = re.compile(rb"[!-~]{1,16384}")
 FILE_BYTES_MAX = 1 << 20
 
@@ -28,14 +30,19 @@ class TokenSource:
             raise ValueError("token and token_file exclude each other")
         self._path = os.path.join(os.getcwd(), file) if file else ""  # its symbolic links stay unresolved
         self._latest = self._accepted = _read(self._path) if file else token.strip()
+        self._unusable = False
 
     def current(self) -> str:
         """Empty if there is none. While the file is missing or holds no token, the one that it held before."""
         if self._path:
             try:
-                self._latest = _read(self._path)
-            except (OSError, ValueError):
-                pass
+                self._latest, self._unusable = _read(self._path), False
+            except (OSError, ValueError) as error:
+                if is_from_handler(error):
+                    raise
+                if not self._unusable:
+                    logger.warning("keeping the previous token: %s", error)
+                self._unusable = True
         return self._latest
 
     def note_accepted(self, token: str) -> None:

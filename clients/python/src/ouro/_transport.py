@@ -1,30 +1,23 @@
 """Sends a request to the cluster: retries, failover and node discovery."""
 import contextlib
 import json
-import os
-import re
 import ssl
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from urllib.parse import quote, urlencode
 
-import urllib3
-from urllib3 import exceptions
-from urllib3.util.ssl_match_hostname import CertificateError
-
 from ._connections import Connections
+from ._http import HttpResponse, encode_request, exchange
 from ._nodes import Node, NodeList
-from ._retry import FailedAttempt, Retry, back_off, classify, new_idempotency_key
+from ._retry import FailedAttempt, Retry, backoff_seconds, classify, new_idempotency_key
+from ._runtime import NEVER, Limit, Runtime, Stop, StreamError, logger
 from ._token import TokenSource
-from ._wire import Json, to_text
+from ._wire import Json
 from .errors import NotApplied, OutcomeUnknown
 from .values import Data
 
-HEADER_NAME = re.compile(r"[-\w!#$%&'*+.^`|~]+", re.ASCII)
-CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
-# In TLS 1.3, a server rejects a client certificate after the client's handshake, before it reads any request.
-CERTIFICATE_ALERTS = ("ALERT_CERTIFICATE", "ALERT_BAD_CERTIFICATE", "ALERT_UNKNOWN_CA", "ALERT_UNSUPPORTED_CERTIFICATE")
+TIMEOUT_SECONDS_MAX = 86400
 
 
 @dataclass
@@ -44,7 +37,9 @@ class Request:
     long_poll: bool = False  # it waits for an event, and counts against the node's limit of such requests
     reconnect: bool = False  # the first attempt uses a new connection
     sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
-    timeout: float | None = None  # replaces the client's; such a request is urgent and never waits for discovery
+    timeout: float | None = None  # replaces the client's
+    urgent: bool = False  # it never waits for discovery
+    stop: Stop = NEVER  # ends the call with Stopped
 
     def make_idempotent(self, key: str | None) -> None:
         """Makes this a write under `key`, or under a new key."""
@@ -58,6 +53,19 @@ class Request:
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             kind = OutcomeUnknown if self.writes else NotApplied
             raise kind("bad_response", f"cannot decode the response: {error!r}", 0, self.idempotency_key) from error
+
+    def encode(self, node: Node, token: str, timeout: float) -> bytes:
+        query = {name: value for name, value in self.query.items() if value}
+        if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
+            query["timeout"] = str(max(round(timeout * 800), 1))
+        headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",
+                   "Authorization": token and f"Bearer {token}"}
+        body = self.body
+        if isinstance(body, dict):
+            body, headers["Content-Type"] = json.dumps(body).encode(), "application/json"
+        return encode_request(
+            self.method, self.path + ("?" + urlencode(query, quote_via=quote) if query else ""),
+            {name: value for name, value in headers.items() if value or name.startswith("Ouro-Meta-")}, body)
 
 
 @dataclass
@@ -76,51 +84,76 @@ class Response:
         return document
 
 
-def _transport_failure(node: Node, error: Exception) -> FailedAttempt:
+def _outcome_of(http: HttpResponse, request: Request, node: Node, sent: float) -> Response | FailedAttempt:
+    response = Response(http.status, http.headers, http.body, node, sent)
+    if 200 <= http.status <= 300:
+        return response
+    try:
+        document = response.json()
+    except ValueError:
+        document = {}
+    retry_after = http.headers.get("retry-after", "")
+    failed = classify(http.status, document, int(retry_after) if retry_after.isdecimal() else 0)
+    return response if failed.code == request.accepted_code else failed
+
+
+def _stream_failure(node: Node, error: StreamError, connected: bool) -> FailedAttempt:
     detail = f"{node.url}: {error}"
-    cause = error.args[0] if error.args else None
-    if isinstance(error, (exceptions.NewConnectionError, exceptions.ConnectTimeoutError)):
-        return FailedAttempt("unreachable", detail, Retry.LATER, False)
-    if isinstance(cause, (ssl.SSLCertVerificationError, CertificateError)) or (
-            isinstance(cause, ssl.SSLError) and any(alert in str(cause) for alert in CERTIFICATE_ALERTS)):
+    if error.code == "untrusted":
         return FailedAttempt("untrusted", detail, Retry.ELSEWHERE, False)
-    code = "timeout" if isinstance(error, exceptions.TimeoutError) else "connection_lost"
-    return FailedAttempt(code, detail, Retry.LATER, True)
+    return FailedAttempt(error.code if connected else "unreachable", detail, Retry.LATER, connected)
+
+
+@dataclass(frozen=True)
+class Settings:
+    tokens: TokenSource
+    tls: ssl.SSLContext | None
+    discover: bool
+    timeout: float
+    attempt_timeout: float
 
 
 class Transport:
-    """Shared by a Client and all that it hands out. Thread-safe.
+    """Shared by a client and all that it hands out. Thread-safe.
 
-    urllib3 reads neither .netrc nor proxy variables. Its own retries and redirects are turned off.
+    Its log records have no query, header, body or server's message, because those can hold keys, values and tokens.
     """
 
-    def __init__(self, nodes: NodeList, tokens: TokenSource, tls: ssl.SSLContext | None, *, discover: bool,
-                 timeout: float, attempt_timeout: float) -> None:
-        self.nodes, self.timeout, self.attempt_timeout = nodes, timeout, attempt_timeout
-        self._tokens, self._tls, self._discovers = tokens, tls, discover
-        self._pools: dict[tuple[int, Node], Connections] = {}  # by process id and node
+    def __init__(self, runtime: Runtime, nodes: NodeList, settings: Settings) -> None:
+        self.runtime, self.nodes, self._settings = runtime, nodes, settings
+        self.closing = Stop()  # set, and replaced, by close()
+        self._pools: dict[Node, Connections] = {}
 
-    def send(self, request: Request) -> Response:
+    def timeout(self, own: float | None) -> float:
+        """The timeout of a call that may have its own."""
+        if own is not None and not 0 < own <= TIMEOUT_SECONDS_MAX:
+            raise ValueError("timeout must be positive and at most one day")
+        return own or self._settings.timeout
+
+    def attempt_timeout(self, own: float | None) -> float:
+        return min(self.timeout(own), self._settings.attempt_timeout)
+
+    async def send(self, request: Request) -> Response:
         """The first response that is a success, has siblings, or has the accepted code.
 
         Once an attempt of a write was indeterminate, the error is OutcomeUnknown whatever later attempts return.
         """
-        timeout = request.timeout or self.timeout
-        deadline = time.monotonic() + timeout + request.hold
+        deadline = time.monotonic() + self.timeout(request.timeout) + request.hold
         indeterminate, reconnect, failures = request.sent_before, request.reconnect, 0
         excluded: set[Node] = set()
         while node := self.nodes.pick(excluded):
             # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-            outcome = self._attempt(node, request, min(timeout, self.attempt_timeout), reconnect)
+            outcome = await self._attempt(node, request, reconnect)
             if isinstance(outcome, Response):
-                self._discover(node, request)
+                await self._discover(node, request)
                 outcome.after_indeterminate = indeterminate
                 return outcome
             last = outcome
             indeterminate |= request.writes and last.indeterminate
             if last.retry is Retry.NEVER:
-                self._discover(node, request)
+                await self._discover(node, request)
                 break
+            logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
             self.report_failure(node, last)
             reconnect = last.needs_reconnect(request.long_poll)
             if last.retry is Retry.ELSEWHERE:
@@ -128,9 +161,17 @@ class Transport:
             failures += 1
             # Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.
             waits = last.status == 429 or failures >= len(self.nodes.all())
-            if not back_off(failures, deadline, last.retry_after if waits else 0):
+            if not await self.back_off(failures, deadline, last.retry_after if waits else 0, request.stop):
                 break
         raise last.error(indeterminate, request.idempotency_key)
+
+    async def back_off(self, failures: int, deadline: float, least: float = 0, stop: Stop = NEVER) -> bool:
+        """Sleeps for `least` plus the backoff. Returns False at once if that would pass the deadline."""
+        pause = least + backoff_seconds(failures)
+        if time.monotonic() + pause >= deadline:
+            return False
+        await self.runtime.sleep(pause, stop)
+        return True
 
     def report_failure(self, node: Node, failed: FailedAttempt) -> None:
         """Moves later requests to the next node, and to new connections if this one may be cut off."""
@@ -139,75 +180,58 @@ class Transport:
             self._pool(node).drop()
 
     def close(self) -> None:
-        """Closes the idle connections. Later requests open new ones."""
-        pools, self._pools = self._pools, {}
-        for pool in list(pools.values()):
+        """Sets `closing` and closes the idle connections. Later requests open new ones."""
+        closing, self.closing = self.closing, Stop()
+        closing.set()
+        for pool in self._pools.copy().values():
             pool.close()
 
     def _pool(self, node: Node) -> Connections:
-        key = (os.getpid(), node)
-        return self._pools.get(key) or self._pools.setdefault(key, Connections(node, self._tls))
+        return self._pools.get(node) or self._pools.setdefault(
+            node, Connections(self.runtime, node, self._settings.tls))
 
-    def _headers(self, request: Request, token: str) -> dict[str, str]:
-        headers = {**request.headers, "Idempotency-Key": request.idempotency_key or "",
-                   "Authorization": token and f"Bearer {token}"}
-        if isinstance(request.body, dict):
-            headers["Content-Type"] = "application/json"
-        for name, value in headers.items():
-            if not HEADER_NAME.fullmatch(name) or CONTROL.search(value):
-                raise ValueError(f"the header {name!r} has an invalid name, or a control character in its value")
-        # http.client writes Latin-1, so this sends UTF-8.
-        return {name: value.encode(errors="surrogateescape").decode("latin-1")
-                for name, value in headers.items() if value or name.startswith("Ouro-Meta-")}
+    async def _attempt(self, node: Node, request: Request, reconnect: bool) -> Response | FailedAttempt:
+        tokens = self._settings.tokens
+        token = tokens.current()
+        outcome = await self._exchange(node, request, token, reconnect)
+        if outcome.status == 401 and (other := tokens.alternative_to(token)):
+            logger.warning("%s rejected the token; trying another one from the token file", node.url)
+            token, outcome = other, await self._exchange(node, request, other, False)
+        if isinstance(outcome, Response):
+            tokens.note_accepted(token)
+        return outcome
 
-    def _attempt(self, node: Node, request: Request, timeout: float, reconnect: bool) -> Response | FailedAttempt:
-        pool, reusable, token = self._pool(node), False, self._tokens.current()
-        connection = pool.take(fresh=reconnect)
+    async def _exchange(self, node: Node, request: Request, token: str, reconnect: bool) -> Response | FailedAttempt:
+        limit = Limit(self.attempt_timeout(request.timeout), request.stop)
+        message, sent = request.encode(node, token, limit.seconds), time.monotonic()
+        pool, connection, reusable = self._pool(node), None, False
         try:
-            outcome = self._exchange(connection.http, node, request, timeout, token)
-            if outcome.status == 401 and (other := self._tokens.alternative_to(token)):
-                token, outcome = other, self._exchange(connection.http, node, request, timeout, other)
-            if isinstance(outcome, Response):
-                self._tokens.note_accepted(token)
-            reusable = isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll)
-            return outcome
-        finally:
-            pool.release(connection, reusable)
+            connection = await pool.take(reconnect, limit)
+            http = await exchange(connection.stream, message, limit, Limit(limit.seconds + request.hold, limit.stop))
+            outcome = _outcome_of(http, request, node, sent)
+            reusable = http.reusable and (
+                isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))
+        except StreamError as error:
+            outcome = _stream_failure(node, error, connection is not None)
+        finally:  # after an interrupt or a cancellation, the response may still come, so the connection is closed
+            if connection:
+                pool.release(connection, reusable)
+        logger.debug("%s %s%s: %s in %.1f ms", request.method, node.url, request.path,
+                     outcome.detail if isinstance(outcome, FailedAttempt) and not outcome.status else outcome.status,
+                     (time.monotonic() - sent) * 1000)
+        return outcome
 
-    def _exchange(self, http: urllib3.HTTPConnectionPool, node: Node, request: Request, timeout: float,
-                  token: str) -> Response | FailedAttempt:
-        query = {name: value for name, value in request.query.items() if value}
-        if request.sends_timeout:  # the node's deadline passes first, so that its response says what is known
-            query["timeout"] = str(max(round(timeout * 800), 1))
-        target = request.path + ("?" + urlencode(query, quote_via=quote) if query else "")
-        body = json.dumps(request.body).encode() if isinstance(request.body, dict) else request.body
-        sent = time.monotonic()
-        try:
-            raw = http.urlopen(
-                request.method, target, body=body, headers=self._headers(request, token), retries=False,
-                redirect=False, timeout=urllib3.Timeout(connect=timeout, read=timeout + request.hold),
-                enforce_content_length=True)
-        except (exceptions.HTTPError, OSError) as error:
-            return _transport_failure(node, error)
-        headers = {name.lower(): to_text(value.encode("latin-1")) for name, value in raw.headers.items()}
-        response = Response(raw.status, headers, raw.data, node, sent)
-        if 200 <= raw.status <= 300:
-            return response
-        try:
-            document = response.json()
-        except ValueError:
-            document = {}
-        retry_after = headers.get("retry-after", "")
-        failed = classify(raw.status, document, int(retry_after) if retry_after.isdecimal() else 0)
-        return response if failed.code == request.accepted_code else failed
-
-    def _discover(self, source: Node, after: Request) -> None:
-        if not self._discovers or after.timeout or not self.nodes.claim_discovery():
+    async def _discover(self, source: Node, after: Request) -> None:
+        if not self._settings.discover or after.urgent or not self.nodes.claim_discovery():
             return
-        request = Request("GET", "/v1/ring", sends_timeout=False)
-        outcome = self._attempt(source, request, min(2, self.attempt_timeout), reconnect=False)
+        request = Request("GET", "/v1/ring", sends_timeout=False, timeout=min(2, self.timeout(after.timeout)),
+                          stop=after.stop)
+        outcome, before = await self._attempt(source, request, reconnect=False), set(self.nodes.all())
         if isinstance(outcome, Response):
             with contextlib.suppress(NotApplied), request.decoding():  # the known nodes remain
                 self.nodes.set_members(source, [Node.parse(node["http"]) for node in outcome.json()["nodes"]])
-                known = self.nodes.all()
-                self._pools = {key: pool for key, pool in list(self._pools.items()) if key[1] in known}
+        if (known := set(self.nodes.all())) != before:
+            logger.info("the nodes are now %s", ", ".join(sorted([node.url for node in known])))
+        for node in self._pools.copy().keys() - known:
+            if pool := self._pools.pop(node, None):
+                pool.close()

@@ -1,17 +1,50 @@
 """The entry point: the nodes of one cluster and the connections to them."""
+import asyncio
 import os
 import ssl
 from collections.abc import Iterable
 
+from ._asyncio_runtime import AsyncioRuntime
+from ._blocking_runtime import BlockingRuntime, run
+from ._creation import create_bucket
 from ._nodes import Node, NodeList, is_loopback
+from ._runtime import Runtime
 from ._token import TokenSource
-from ._transport import Transport
+from ._transport import TIMEOUT_SECONDS_MAX, Settings, Transport
+from .async_bucket import AsyncBucket
 from .bucket import Bucket
 
 Path = str | os.PathLike[str]
+Property = bool | int | str
 
 
-class Client:
+class _BaseClient:
+    _runtime: Runtime
+
+    def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
+                 cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
+                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None) -> None:
+        if not 0 < timeout <= TIMEOUT_SECONDS_MAX or not 0 < attempt_timeout <= 60:
+            raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
+        if key_file and not cert_file:
+            raise ValueError("key_file needs a cert_file")
+        tls = ssl.create_default_context(cafile=ca_file) if ca_file or cert_file else None
+        if tls and cert_file:
+            tls.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
+        settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout)
+        seeds = [Node.parse(text.strip(), lambda host: bool(tls or ((token or token_file) and not is_loopback(host))))
+                 for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+        if not seeds:
+            raise ValueError("nodes is empty")
+        self._transport = Transport(self._runtime, NodeList(seeds), settings)
+
+    @property
+    def nodes(self) -> list[str]:
+        """The URLs of the given and the discovered nodes."""
+        return [node.url for node in self._transport.nodes.all()]
+
+
+class Client(_BaseClient):
     """A blocking client that any number of threads may share. The first request makes the first connection.
 
     `nodes` are "host", "host:port" or "https://host:port", in a list or separated by commas. A node without a scheme
@@ -22,34 +55,21 @@ class Client:
     `token_file` is read again for each request, so its token can be renewed while the program runs.
     """
 
-    def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
-                 cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
-                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None) -> None:
-        if not 0 < timeout <= 86400 or not 0 < attempt_timeout <= 60:
-            raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
-        if key_file and not cert_file:
-            raise ValueError("key_file needs a cert_file")
-        tls = ssl.create_default_context(cafile=ca_file) if ca_file or cert_file else None
-        if tls and cert_file:
-            tls.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
-        tokens = TokenSource(token, token_file)
-        seeds = [Node.parse(text.strip(), lambda host: bool(tls or ((token or token_file) and not is_loopback(host))))
-                 for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
-        if not seeds:
-            raise ValueError("nodes is empty")
-        self._transport = Transport(NodeList(seeds), tokens, tls, discover=discover, timeout=timeout,
-                                    attempt_timeout=attempt_timeout)
+    _runtime = BlockingRuntime()
 
     def bucket(self, name: str) -> Bucket:
-        return Bucket(self._transport, name)
+        return Bucket(AsyncBucket(self._transport, name))
 
-    @property
-    def nodes(self) -> list[str]:
-        """The URLs of the given and the discovered nodes."""
-        return [node.url for node in self._transport.nodes.all()]
+    def create_bucket(self, name: str, *, timeout: float | None = None, **properties: Property) -> Bucket:
+        """Creates the bucket with properties such as conflict="strong", unless it is configured already.
+
+        A configured bucket is not changed. If it differs in one of `properties`, raises NotApplied with bucket_exists.
+        """
+        run(create_bucket(self._transport, name, properties, timeout))
+        return self.bucket(name)
 
     def close(self) -> None:
-        """Closes the idle connections."""
+        """Closes the watches and the idle connections. The client remains usable."""
         self._transport.close()
 
     def __enter__(self) -> "Client":
@@ -57,3 +77,29 @@ class Client:
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+
+class AsyncClient(_BaseClient):
+    """Client for asyncio, with the same options. Any number of tasks may share it.
+
+    Any call can be cancelled. A cancelled write may still take effect; to settle it, supply an idempotency key.
+    """
+
+    _runtime = AsyncioRuntime()
+
+    def bucket(self, name: str) -> AsyncBucket:
+        return AsyncBucket(self._transport, name)
+
+    async def create_bucket(self, name: str, *, timeout: float | None = None, **properties: Property) -> AsyncBucket:
+        await create_bucket(self._transport, name, properties, timeout)
+        return self.bucket(name)
+
+    async def close(self) -> None:
+        self._transport.close()
+        await asyncio.sleep(0)  # the event loop closes the sockets
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()

@@ -5,7 +5,8 @@ class Error(Exception):
     """A failed call; always a NotApplied or an OutcomeUnknown.
 
     `code` says why the last attempt failed. It is a code of the REST API, or one of unreachable, untrusted,
-    connection_lost, timeout, bad_response and watch_ended. `status` is 0 if there was no response.
+    connection_lost, timeout, bad_response, bucket_exists, watch_closed and watch_ended. `status` is 0 if there was no
+    response.
     """
 
     def __init__(self, code: str, detail: str, status: int = 0, idempotency_key: str | None = None) -> None:

@@ -1,11 +1,14 @@
-"""Scans and watches. Both continue from a cursor, so they resume on any node. One thread at a time."""
+"""Scans and watches. Both continue from a cursor, so they resume on any node. One thread or task at a time."""
+import dataclasses
 import math
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from typing import Literal
 
+from ._blocking_runtime import run
+from ._runtime import Stop, Stopped
 from ._transport import Request, Transport
 from ._wire import Json, bytes_of, value_of
 from .errors import NotApplied
@@ -29,29 +32,43 @@ class Item:
                     document.get("siblings", 1))
 
 
-class Scan(Iterator[Item]):
-    """Fetches a page at a time. After an Error, iterating again continues the scan.
+class AsyncScan(AsyncIterator[Item]):
+    """Scan for asyncio. After a cancellation too, iterating again continues the scan."""
 
-    For a snapshot of a watched bucket, once iteration has begun, a watch from `since` delivers exactly the later
-    changes.
-    """
-
-    def __init__(self, transport: Transport, path: str, query: dict[str, Data]) -> None:
+    def __init__(self, transport: Transport, request: Request) -> None:
         self.since = ""
-        self._transport, self._request, self._more = transport, Request("GET", path, query), True
+        self._transport, self._request, self._more = transport, request, True
         self._page: deque[Item] = deque()
 
-    def __next__(self) -> Item:
+    async def __anext__(self) -> Item:
         while not self._page and self._more:
-            response = self._transport.send(self._request)
+            response = await self._transport.send(self._request)
             with self._request.decoding():
                 page = response.json()
-                items = list(map(Item.from_json, page["items"]))
-                self._request.query["cursor"] = page["cursor"] if page["more"] else ""
-            self._page, self._more, self.since = deque(items), page["more"], self.since or page.get("since", "")
+                items, more = deque(map(Item.from_json, page["items"])), page["more"]
+                self.since, cursor = self.since or page.get("since", ""), page["cursor"] if more else ""
+            self._page, self._more, self._request.query["cursor"] = items, more, cursor
         if not self._page:
-            raise StopIteration
+            raise StopAsyncIteration
         return self._page.popleft()
+
+
+class Scan(Iterator[Item]):
+    """Fetches a page at a time. After an Error, iterating again continues the scan."""
+
+    def __init__(self, core: AsyncScan) -> None:
+        self._core = core
+
+    @property
+    def since(self) -> str:
+        """For a snapshot of a watched bucket, once iteration has begun: a watch from here has the later changes."""
+        return self._core.since
+
+    def __next__(self) -> Item:
+        try:
+            return run(self._core.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
 
 
 @dataclass(frozen=True)
@@ -76,31 +93,30 @@ class Event:
                      document.get("context", ""), tuple(map(value_of, values)))
 
 
-class Watch(Iterator[Event]):
-    """Iterating blocks until the next event. Leaves a node that fails, is cut off or has too many watches.
+def _watch_closed() -> NotApplied:
+    return NotApplied("watch_closed", "the watch or its client was closed")
 
-    Raises NotApplied with watch_ended if the bucket is dropped, and with cursor_too_old. After any other Error,
-    iterating again resumes.
-    """
 
-    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool = False) -> None:
-        self._transport, self._path, self._prefix, self._values = transport, path, prefix, values
+class AsyncWatch(AsyncIterator[Event]):
+    """Watch for asyncio. A cancelled wait loses no event."""
+
+    def __init__(self, transport: Transport, request: Request, since: str) -> None:
+        self._transport, self._request, self._closed = transport, request, Stop(transport.closing)
         self._events: deque[Event] = deque()
         self._before_events = self._after_events = since
         self._ended = ""
-        self._poll(0.001)  # turns "now" into a cursor before the caller goes on
 
     @property
     def cursor(self) -> str:
-        """A watch from here delivers every event not yet returned. It may repeat some of the same response."""
         return self._before_events if self._events else self._after_events
 
-    def next(self, wait: float) -> Event | None:
-        """The next event, or None if none comes within about `wait` seconds."""
+    async def next(self, wait: float) -> Event | None:
         end = time.monotonic() + wait
+        if self._closed.is_set:
+            raise _watch_closed()
         while not self._events and not self._ended:
             try:
-                self._poll(min(max(end - time.monotonic(), POLL_SECONDS_MIN), POLL_SECONDS_MAX))
+                await self._poll(min(max(end - time.monotonic(), POLL_SECONDS_MIN), POLL_SECONDS_MAX))
             except NotApplied as error:
                 if error.code == "invalid_argument":  # the first poll was valid, so the bucket has changed since
                     raise NotApplied("watch_ended", error.detail, error.status) from error
@@ -111,19 +127,76 @@ class Watch(Iterator[Event]):
             raise NotApplied("watch_ended", self._ended)
         return self._events.popleft() if self._events else None
 
-    def __next__(self) -> Event:
-        event = self.next(math.inf)
+    async def __anext__(self) -> Event:
+        try:
+            event = await self.next(math.inf)
+        except NotApplied:
+            if self._closed.is_set:
+                raise StopAsyncIteration from None
+            raise
         assert event is not None
         return event
 
-    def _poll(self, wait: float) -> None:
-        query = {"feed": "longpoll", "prefix": self._prefix, "since": self._after_events,
-                 "values": "1" if self._values else "", "timeout": str(round(wait * 1000))}
-        request = Request("GET", self._path, query, hold=wait, long_poll=True, sends_timeout=False)
-        response = self._transport.send(request)
+    async def close(self) -> None:
+        self._closed.set()
+
+    async def __aenter__(self) -> "AsyncWatch":
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def _poll(self, wait: float) -> None:
+        query: dict[str, Data] = {**self._request.query, "since": self._after_events,
+                                  "timeout": str(round(wait * 1000))}
+        request = dataclasses.replace(self._request, query=query, hold=wait, stop=self._closed)
+        try:
+            response = await self._transport.send(request)
+            self._closed.check()
+        except Stopped:
+            raise _watch_closed() from None
         with request.decoding():
             page = response.json()
-            events = list(map(Event.from_json, page["events"]))
-            self._before_events, self._after_events = self._after_events, page["cursor"]
-        self._events = deque(events + [Event("resync")] if page.get("resync") else events)
-        self._ended = page.get("ended", "")
+            events = deque(map(Event.from_json, page["events"]))
+            events += [Event("resync")] if page.get("resync") else []
+            cursor, self._ended = page["cursor"], page.get("ended", "")
+        self._events, self._before_events, self._after_events = events, self._after_events, cursor
+
+
+class Watch(Iterator[Event]):
+    """Iterating blocks until the next event. Leaves a node that fails, is cut off or has too many watches.
+
+    Raises NotApplied with watch_ended if the bucket is dropped, and with cursor_too_old. After any other Error,
+    iterating again resumes.
+    """
+
+    def __init__(self, core: AsyncWatch) -> None:
+        self._core = core
+
+    @property
+    def cursor(self) -> str:
+        """A watch from here delivers every event not yet returned. It may repeat some of the same response."""
+        return self._core.cursor
+
+    def next(self, wait: float) -> Event | None:
+        """The next event, or None if none comes within about `wait` seconds."""
+        return run(self._core.next(wait))
+
+    def __next__(self) -> Event:
+        try:
+            return run(self._core.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    def close(self) -> None:
+        """Ends the iteration, and makes next() raise NotApplied with watch_closed, also if they are blocked.
+
+        Any thread or signal handler may call it. `cursor` remains valid.
+        """
+        run(self._core.close())
+
+    def __enter__(self) -> "Watch":
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()

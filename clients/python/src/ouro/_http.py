@@ -1,0 +1,119 @@
+"""One HTTP/1.1 exchange on a Stream (RFC 9112). The standard library has no HTTP client for asyncio."""
+import re
+from dataclasses import dataclass
+
+from ._runtime import Limit, Stream, StreamError
+from ._wire import to_text
+
+HEAD_BYTES_MAX = 64 << 10
+BODY_BYTES_MAX = 512 << 20  # a key's siblings can have 48 MiB, and JSON escapes a byte with up to six
+HEADER_NAME = re.compile(r"[-\w!#$%&'*+.^`|~]+", re.ASCII)
+CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+STATUS_LINE = re.compile(rb"HTTP/1\.([01]) (\d{3})(?: .*)?")
+CONTENT_LENGTH = re.compile(r"[0-9]{1,18}")
+CHUNK_SIZE = re.compile(rb"([0-9a-fA-F]{1,16})[ \t]*(?:;.*)?")
+
+
+@dataclass(frozen=True)
+class HttpResponse:
+    status: int
+    headers: dict[str, str]  # names in lower case
+    body: bytes
+    reusable: bool  # the connection can take another request
+
+
+def encode_request(method: str, target: str, headers: dict[str, str], body: bytes | None) -> bytes:
+    """`target` is percent-encoded. Header values are sent as UTF-8. Raises ValueError."""
+    lines = [f"{method} {target} HTTP/1.1", "Accept-Encoding: identity"]
+    for name, value in headers.items():
+        if not HEADER_NAME.fullmatch(name) or CONTROL.search(value):
+            raise ValueError(f"the header {name!r} has an invalid name, or a control character in its value")
+        lines.append(f"{name}: {value}")
+    if body is not None or method in ("PUT", "POST"):
+        lines.append(f"Content-Length: {len(body or b'')}")
+    return "\r\n".join([*lines, "", ""]).encode(errors="surrogateescape") + (body or b"")
+
+
+class _Reader:
+    def __init__(self, stream: Stream, limit: Limit) -> None:
+        self._stream, self._limit, self.buffer = stream, limit, bytearray()
+
+    async def until(self, delimiter: bytes) -> bytes:
+        """Consumes the delimiter too."""
+        while (size := self.buffer.find(delimiter, 0, HEAD_BYTES_MAX)) < 0:
+            if len(self.buffer) >= HEAD_BYTES_MAX:
+                raise StreamError("the response's head is too large")
+            await self._require_more()
+        return (await self.exactly(size + len(delimiter)))[:size]
+
+    async def exactly(self, size: int) -> bytes:
+        _check_size(size)
+        while len(self.buffer) < size:
+            await self._require_more()
+        data = bytes(self.buffer[:size])
+        del self.buffer[:size]
+        return data
+
+    async def chunks(self) -> bytes:
+        body = bytearray()
+        while line := CHUNK_SIZE.fullmatch(await self.until(b"\r\n")):
+            if not (size := int(line[1], 16)):
+                self.buffer[:0] = b"\r\n"  # with or without trailers, an empty line follows
+                await self.until(b"\r\n\r\n")
+                return bytes(body)
+            _check_size(len(body) + size)
+            body += await self.exactly(size)
+            if await self.until(b"\r\n"):
+                break
+        raise StreamError("the response has an invalid chunk")
+
+    async def rest(self) -> bytes:
+        while data := await self._stream.receive(self._limit):
+            self.buffer += data
+            _check_size(len(self.buffer))
+        return bytes(self.buffer)
+
+    async def _require_more(self) -> None:
+        if not (data := await self._stream.receive(self._limit)):
+            raise StreamError("the connection was closed before the response was complete")
+        self.buffer += data
+
+
+def _check_size(size: int) -> None:
+    if size > BODY_BYTES_MAX:
+        raise StreamError("the response is too large")
+
+
+async def _read_response(reader: _Reader, reusable: bool) -> HttpResponse:
+    status = 100
+    while status < 200:
+        first, *lines = (await reader.until(b"\r\n\r\n")).split(b"\r\n")
+        if not (start := STATUS_LINE.fullmatch(first)):
+            raise StreamError("the response is not HTTP/1.1")
+        status, reusable = int(start[2]), reusable and start[1] == b"1"
+    fields = [to_text(line).partition(":") for line in lines]
+    headers = {name.lower(): value.strip(" \t") for name, _, value in fields}
+    if status in (204, 304):
+        body = b""
+    elif headers.get("transfer-encoding", "").lower() == "chunked":
+        body = await reader.chunks()
+    elif "content-length" not in headers:
+        body, reusable = await reader.rest(), False
+    elif CONTENT_LENGTH.fullmatch(headers["content-length"]):
+        body = await reader.exactly(int(headers["content-length"]))
+    else:
+        raise StreamError("the response has an invalid Content-Length")
+    closes = "close" in headers.get("connection", "").lower()
+    return HttpResponse(status, headers, body, reusable and not closes and not reader.buffer)
+
+
+async def exchange(stream: Stream, request: bytes, sending: Limit, receiving: Limit) -> HttpResponse:
+    """Raises StreamError or Stopped."""
+    sent = True
+    try:
+        await stream.send(request, sending)
+    except StreamError as error:
+        if error.code != "connection_lost":
+            raise
+        sent = False  # the server may have rejected the request, or the certificate, without reading on
+    return await _read_response(_Reader(stream, receiving), sent)

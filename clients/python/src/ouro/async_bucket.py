@@ -1,0 +1,168 @@
+"""The operations on the keys of one bucket. The blocking Bucket runs these coroutines too."""
+import dataclasses
+import itertools
+import time
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+
+from ._batch import run_batch
+from ._lease import Fence
+from ._transport import Request, Response, Transport
+from ._wire import Json, bucket_path, time_of, ttl_of, value_of
+from .errors import Error, NotApplied, OutcomeUnknown
+from .operations import Compare, Op, Result, TransactionResult
+from .streams import AsyncScan, AsyncWatch
+from .values import Change, Data, Entry, Value, WriteOptions, Written, to_bytes
+
+
+def _etag_of(response: Response) -> str:
+    return response.headers.get("etag", "").removeprefix("W/").strip('"')
+
+
+class AsyncBucket:
+    """Bucket for asyncio, from AsyncClient.bucket() or AsyncLock.fenced. See Bucket for what each method does."""
+
+    def __init__(self, transport: Transport, name: str, fence: Fence | None = None) -> None:
+        self.name, self._transport, self._fence = name, transport, fence
+        self._key_path = bucket_path("kv", name) + "/"
+
+    async def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
+        request = Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},
+                          accepted_code="not_found", timeout=timeout)
+        response = await self._transport.send(request)
+        headers = response.headers
+        context = headers.get("ouro-context", "")
+        if response.status == 404:
+            return Entry((), context)
+        if response.status == 300:
+            with request.decoding():
+                return Entry(tuple(map(value_of, response.json()["values"])), context)
+        meta = {name.removeprefix("ouro-meta-"): headers[name] for name in headers if name.startswith("ouro-meta-")}
+        with request.decoding():
+            expires = time_of(headers.get("ouro-expires"))
+        value = Value(response.body, headers.get("content-type", ""), _etag_of(response), meta, expires)
+        return Entry((value,), context)
+
+    async def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions(), *,
+                  timeout: float | None = None) -> Written:
+        request = self._write_request("PUT", key, options, timeout)
+        request.body = to_bytes(value)
+        response = await self._send(request)
+        return Written(_etag_of(response), response.headers.get("ouro-context", ""))
+
+    async def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
+        request = self._write_request("DELETE", key, options, timeout)
+        request.accepted_code = "not_found"
+        await self._send(request)
+
+    async def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions(), *,
+                  timeout: float | None = None) -> int:
+        request = self._write_request("POST", key, options, timeout)
+        request.query["add"] = str(amount)
+        response = await self._send(request)
+        with request.decoding():
+            return int(response.body)
+
+    async def update(self, key: Data, function: Callable[[Entry], Data | Change | Awaitable[Data | Change]],
+                     options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> Entry:
+        """`function` may be a coroutine function."""
+        if options.context or options.if_match or options.if_absent or options.idempotency_key:
+            raise ValueError("update sets the context, the condition and the idempotency key itself")
+        deadline, indeterminate = time.monotonic() + self._transport.timeout(timeout), False
+        for conflicts in itertools.count(1):
+            try:
+                entry = await self.get(key, consistency=options.consistency, timeout=timeout)
+            except NotApplied as error:
+                failure: Error = error
+                break
+            result = function(entry)
+            change = await result if isinstance(result, Awaitable) else result
+            try:
+                return await self._apply(key, entry, change, options, timeout)
+            except Error as error:
+                failure = error
+            indeterminate |= isinstance(failure, OutcomeUnknown)
+            # A strong bucket records a failed condition under the idempotency key, so it is the outcome of every
+            # attempt of that write, and running `function` again cannot apply it twice.
+            conflict = failure.code == "precondition_failed" or (
+                failure.code == "too_many_siblings" and not indeterminate)
+            if not conflict or not await self._transport.back_off(conflicts, deadline):
+                break
+        raise OutcomeUnknown(*failure.args) if indeterminate else failure
+
+    async def batch(self, operations: Iterable[Op], *, timeout: float | None = None) -> list[Result | Error]:
+        if self._fence:
+            raise ValueError("a batch cannot be fenced: use a transaction")
+        return await run_batch(self._transport, self.name, operations, timeout)
+
+    async def transact(self, compare: Sequence[Compare] = (), then: Sequence[Op] = (), otherwise: Sequence[Op] = (), *,
+                       idempotency_key: str | None = None, timeout: float | None = None) -> TransactionResult:
+        body: Json = {"compare": [each.to_json() for each in compare], "then": [each.to_json() for each in then],
+                      "else": [each.to_json() for each in otherwise]}
+        if self._fence:
+            body["fence"] = {"lock": self._fence.lock, "token": self._fence.token}
+        request = Request("POST", bucket_path("txn", self.name), body=body, timeout=timeout)
+        if any(each["op"] != "get" for each in body["then"] + body["else"]):
+            request.make_idempotent(idempotency_key)
+        response = await self._send(request)
+        with request.decoding():
+            document = response.json()
+            return TransactionResult(document["succeeded"], tuple(document["compared"]),
+                                     tuple(map(Result.from_json, document["results"])))
+
+    def scan(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"", values: bool = False,
+             reverse: bool = False, snapshot: bool = False, page_size: int = 1000, consistency: str = "",
+             timeout: float | None = None) -> AsyncScan:
+        flags = {name: "1" for name, on in [("values", values), ("reverse", reverse), ("snapshot", snapshot)] if on}
+        query: dict[str, Data] = {"prefix": prefix, "start": start, "end": end, "limit": str(page_size),
+                                  "consistency": consistency, **flags}
+        return AsyncScan(self._transport, Request("GET", bucket_path("kv", self.name), query, timeout=timeout))
+
+    async def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False,
+                    timeout: float | None = None) -> AsyncWatch:
+        query: dict[str, Data] = {"feed": "longpoll", "prefix": prefix, "values": "1" if values else ""}
+        watch = AsyncWatch(self._transport, Request("GET", bucket_path("watch", self.name), query, long_poll=True,
+                                                    sends_timeout=False, timeout=timeout), since)
+        await watch._poll(0.001)  # turns "now" into a cursor before the caller goes on
+        return watch
+
+    def _write_request(self, method: str, key: Data, options: WriteOptions, timeout: float | None) -> Request:
+        query: dict[str, Data] = {"key": to_bytes(key), "consistency": options.consistency,
+                                  "durability": options.durability}
+        ttl = ttl_of(options)
+        request = Request(method, self._key_path, query, {
+            "Content-Type": options.content_type,
+            "Ouro-Context": options.context,
+            "Ouro-Lease": options.lease,
+            "Ouro-TTL": "" if ttl is None else str(ttl),
+            "If-Match": options.if_match if options.if_match in ("", "*") else f'"{options.if_match}"',
+            "If-None-Match": "*" if options.if_absent else "",
+            "If-Fence": f"lock={self._fence.lock};token={self._fence.token}" if self._fence else "",
+            **{f"Ouro-Meta-{name}": value for name, value in options.meta.items()}}, timeout=timeout)
+        request.make_idempotent(options.idempotency_key)
+        return request
+
+    async def _send(self, request: Request) -> Response:
+        try:
+            return await self._transport.send(request)
+        except Error as error:
+            if self._fence and error.code == "fenced":
+                self._fence.lease.abandon("a write was fenced")
+            raise
+
+    async def _apply(self, key: Data, entry: Entry, change: Data | Change, options: WriteOptions,
+                     timeout: float | None) -> Entry:
+        """Writes `change` on the condition, or with the context, of `entry`."""
+        if change is Change.KEEP:
+            return entry
+        newest = entry.values[0] if entry.values else Value(b"")
+        if entry.context:
+            options = dataclasses.replace(options, context=entry.context)
+        else:
+            options = dataclasses.replace(options, if_match=newest.etag, if_absent=not entry.values)
+        if isinstance(change, Change):
+            await self.delete(key, dataclasses.replace(options, lease=""), timeout=timeout)
+            return Entry()
+        options = dataclasses.replace(options, content_type=options.content_type or newest.content_type,
+                                      meta=options.meta or newest.meta)
+        written = await self.put(key, change, options, timeout=timeout)
+        return Entry((Value(to_bytes(change), options.content_type, written.etag, options.meta),), written.context)

@@ -1,0 +1,96 @@
+#!/usr/bin/env python3
+"""How both Python clients read what proxies and broken servers send."""
+import asyncio
+import contextlib
+import itertools
+import socket
+import threading
+import unittest
+
+from python_client import ouro
+
+OK = b"HTTP/1.1 200 OK\r\n"
+CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n"
+REJECTED = b'{"code":"too_large","retryable":false,"indeterminate":false}'
+
+
+@contextlib.contextmanager
+def server(response, piece):
+    """Sends `response` in pieces after the head of each connection's first request, and no more."""
+    def serve(listener):
+        while True:
+            try:
+                connection, _ = listener.accept()
+            except OSError:
+                return
+            with connection, contextlib.suppress(OSError), connection.makefile("rb") as request:
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                while request.readline().strip():
+                    pass
+                for start in range(0, len(response), piece):
+                    connection.sendall(response[start:start + piece])
+                connection.shutdown(socket.SHUT_WR)
+                request.read()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        thread = threading.Thread(target=serve, args=[listener])
+        thread.start()
+        try:
+            yield f"localhost:{listener.getsockname()[1]}"
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+            thread.join()
+
+
+def blocking(address, call):
+    with ouro.Client(address, discover=False, timeout=30, attempt_timeout=30) as client:
+        return call(client.bucket("b"))
+
+
+def with_asyncio(address, call):
+    async def run():
+        async with ouro.AsyncClient(address, discover=False, timeout=30, attempt_timeout=30) as client:
+            return await call(client.bucket("b"))
+    return asyncio.run(run())
+
+
+class Responses(unittest.TestCase):
+    def test_every_framing_is_read_however_it_is_split(self):
+        for response, piece, client in itertools.product([
+                OK + b"content-LENGTH:  5 \r\n\r\nhello",
+                CHUNKED + b"2;note=1\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n",
+                CHUNKED + b"5\r\nhello\r\n0\r\nTrailer: 1\r\n\r\n",
+                b"HTTP/1.0 200 OK\r\n\r\nhello",
+                b"HTTP/1.1 103 Early Hints\r\nLink: <a>\r\n\r\nHTTP/1.1 200\r\nContent-Length: 5\r\n\r\nhello",
+        ], (1, 1000), (blocking, with_asyncio)):
+            with self.subTest(response=response, client=client.__name__), server(response, piece) as address:
+                self.assertEqual(client(address, lambda bucket: bucket.get("k")).value, b"hello")
+
+    def test_a_broken_response_is_never_taken_for_a_value(self):
+        for (response, detail), client in itertools.product([
+                (b"SSH-2.0\r\n\r\n", "not HTTP"),
+                (OK + b"Content-Length: 6\r\n\r\nhello", "closed before"),
+                (OK + b"Content-Length: -5\r\n\r\nhello", "invalid Content-Length"),
+                (OK + b"Content-Length: 999999999999\r\n\r\nhello", "response is too large"),
+                (OK + b"Name: " + b"x" * 70000, "head is too large"),
+                (CHUNKED + b"5\r\nhello\r\n", "closed before"),
+                (CHUNKED + b"2\r\nhello\r\n0\r\n\r\n", "invalid chunk"),
+                (CHUNKED + b"ffffffffff\r\nhello", "response is too large"),
+        ], (blocking, with_asyncio)):
+            with self.subTest(detail=detail, client=client.__name__), server(response, 1 << 20) as address:
+                with self.assertLogs("ouro", "DEBUG") as logs:
+                    for timeout in (0.02, 0.2, 2, 20):  # a loaded machine needs longer to get the response
+                        if detail not in str(logs.output):
+                            self.assertRaises(ouro.NotApplied, client, address,
+                                              lambda bucket: bucket.get("k", timeout=timeout))
+                self.assertIn(detail, str(logs.output))
+
+    def test_a_rejection_that_comes_before_the_end_of_the_request_is_reported(self):
+        response = b"HTTP/1.1 413 X\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(REJECTED), REJECTED)
+        for client in (blocking, with_asyncio):
+            with server(response, 1000) as address, self.assertRaisesRegex(ouro.NotApplied, "too_large"):
+                client(address, lambda bucket: bucket.put("k", bytes(16 << 20)))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -9,7 +9,8 @@ client_library = static_library('ouro-client',
     '../src/client/sdk/bucket.cpp', '../src/client/sdk/client.cpp', '../src/client/sdk/lease.cpp',
     '../src/client/sdk/lock.cpp', '../src/client/sdk/node_pool.cpp', '../src/client/sdk/scan.cpp',
     '../src/client/sdk/target.cpp', '../src/client/sdk/transport.cpp', '../src/client/sdk/watch.cpp',
-    '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../net/os/secret_file.cpp'),
+    '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../net/os/secret_file.cpp',
+    '../src/client/sdk/creation.cpp', '../src/client/sdk/lease_keeper.cpp'),
   dependencies: [base, curl, json, threads], override_options: light_optimization,
   build_by_default: installs, install: installs, install_tag: 'devel')
 ouro_client_dep = declare_dependency(link_with: client_library, include_directories: [public, here],
@@ -32,7 +33,7 @@ endif
 foreach folder, headers : {
     '': ['ouro/client.hpp', 'ouro/engine.hpp'],
     'sdk': ['ouro/sdk/bucket.hpp', 'ouro/sdk/client.hpp', 'ouro/sdk/lock.hpp', 'ouro/sdk/operation.hpp',
-      'ouro/sdk/outcome.hpp', 'ouro/sdk/scan.hpp', 'ouro/sdk/value.hpp', 'ouro/sdk/watch.hpp'],
+      'ouro/sdk/lease.hpp', 'ouro/sdk/log.hpp', 'ouro/sdk/outcome.hpp', 'ouro/sdk/scan.hpp', 'ouro/sdk/value.hpp', 'ouro/sdk/watch.hpp'],
     'base': ['../base/check.hpp', '../base/file_system.hpp', '../base/function.hpp', '../base/lane.hpp', '../base/result.hpp',
       '../base/shared_bytes.hpp'],
     'client': ['../src/client/client.hpp', '../src/client/credentials.hpp', '../src/client/endpoint.hpp'],

@@ -7,7 +7,9 @@
 
 #include <ouro/sdk/bucket.hpp>
 #include <ouro/sdk/client.hpp>
+#include <ouro/sdk/lease.hpp>
 #include <ouro/sdk/lock.hpp>
+#include <ouro/sdk/log.hpp>
 #include <ouro/sdk/operation.hpp>
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/scan.hpp>

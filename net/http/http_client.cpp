@@ -87,10 +87,12 @@ int on_connected(void* state, char*, char*, int, int) {
   return again && !is_read(transfer.request) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
 }
 
-/// Aborts a transfer that has stalled. libcurl's own low-speed limit averages over several seconds,
-/// so it would not fire at the stated time.
+/// Aborts a transfer that is cancelled or has stalled. libcurl's own low-speed limit averages over
+/// several seconds, so it would not fire at the stated time.
 int on_progress(void* state, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
   Transfer& transfer = *static_cast<Transfer*>(state);
+  if (transfer.request.cancelled && transfer.request.cancelled()) return 1;
+  if (transfer.request.stall_timeout.count() <= 0) return 0;
   const auto now = std::chrono::steady_clock::now();
   const std::uint64_t progress = static_cast<std::uint64_t>(received + sent) + transfer.head_size;
   if (std::exchange(transfer.progress, progress) != progress) transfer.progressed = now;
@@ -296,11 +298,12 @@ class HttpClient::Impl {
     set(CURLOPT_WRITEDATA, &transfer);
     set(CURLOPT_PREREQFUNCTION, on_connected);
     set(CURLOPT_PREREQDATA, &transfer);
-    if (transfer.request.stall_timeout.count() <= 0) return;
+    const bool detects_stalls = transfer.request.stall_timeout.count() > 0;
+    if (!detects_stalls && !transfer.request.cancelled) return;
     set(CURLOPT_NOPROGRESS, 0L);
     set(CURLOPT_XFERINFOFUNCTION, on_progress);
     set(CURLOPT_XFERINFODATA, &transfer);
-    set(CURLOPT_SOCKOPTFUNCTION, limit_unsent_bytes);
+    if (detects_stalls) set(CURLOPT_SOCKOPTFUNCTION, limit_unsent_bytes);
   }
 
   void set_tls(const HttpClientTls& tls) {

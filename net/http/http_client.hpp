@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,6 +38,8 @@ struct HttpClientRequest {
   std::uint64_t response_body_max = http_response_body_max;
   /// How long no byte may be sent or received, checked about once a second. Zero: no such limit.
   std::chrono::milliseconds stall_timeout{};
+  /// Called at least about once a second. True ends the request as if its connection had failed.
+  std::function<bool()> cancelled{};
 };
 
 struct HttpClientResponse {

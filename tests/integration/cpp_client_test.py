@@ -12,7 +12,8 @@ class CppClient(ClientCluster):
         self.proxy.commands.update(kill=self.kill_seed, restart=self.restart_seed, admin=self.admin)
         settings = {"SEED": self.seed, "PROXY_PORT": str(self.proxy.server_port), "TOKEN": self.token,
                     "CA": self.ca_file, "OTHER_CA": self.other_ca_file, "CERT": self.cert_file, "KEY": self.key_file,
-                    "READER_TOKEN": self.reader_token, "FOLDER": self.temporary}
+                    "READER_TOKEN": self.reader_token, "FOLDER": self.temporary,
+                    "ADMIN_TOKEN": self.cluster.node("n1").token}
         done = subprocess.run([os.environ["OURO_SDK_CASES"], "--durations", "yes"], check=False, timeout=500,
                               env={**os.environ, **{f"SDK_{name}": value for name, value in settings.items()}})
         self.assertEqual(done.returncode, 0, self.cluster.logs())

@@ -7,6 +7,7 @@
 #include <ouro/sdk/value.hpp>
 #include <ouro/sdk/watch.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -17,7 +18,7 @@
 
 namespace ouro::sdk {
 
-class Lease;
+class LeaseKeeper;
 class Transport;
 
 /// A cheap handle from Client::bucket() or Lock::fenced(). Safe to use from any thread.
@@ -27,6 +28,10 @@ class Transport;
 class Bucket {
  public:
   const std::string& name() const { return name_; }
+
+  /// This handle with another timeout, as in `users.with_timeout(200ms).get("ann")`. Scans,
+  /// watches, leases and locks inherit it. It is clamped to between 1 ms and one day.
+  [[nodiscard]] Bucket with_timeout(std::chrono::milliseconds timeout) const;
 
   /// A key that does not exist gives an Entry without values.
   [[nodiscard]] Outcome<Entry> get(std::string_view key, const ReadOptions& options = {}) const;
@@ -64,13 +69,14 @@ class Bucket {
 
  private:
   friend class Client;
+  friend class Lease;
   friend class Lock;
 
   /// The lock that guards this handle's writes.
   struct Fence {
     std::string lock{};
     std::string token{};
-    std::shared_ptr<Lease> lease{};  ///< Null: writes are not fenced.
+    std::shared_ptr<LeaseKeeper> lease{};  ///< Null: writes are not fenced.
   };
 
   Bucket(std::shared_ptr<Transport> transport, std::string name)

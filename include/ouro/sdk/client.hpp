@@ -2,12 +2,16 @@
 #pragma once
 
 #include <ouro/sdk/bucket.hpp>
+#include <ouro/sdk/log.hpp>
 #include <ouro/sdk/outcome.hpp>
 
 #include <chrono>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace ouro::sdk {
@@ -29,9 +33,14 @@ struct ClientOptions {
   /// In place of `token`. It is read again for each request, so its token can be renewed while the
   /// program runs.
   std::string token_file{};
+  Logger log{};  ///< Empty: nothing is logged.
 };
 
+/// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}.
+using BucketProperties = std::map<std::string, std::variant<bool, std::int64_t, std::string>>;
+
 /// All calls block. Safe to use from any number of threads; copies share the connections.
+/// A forked child opens its own, and can use the client unless another thread was in a call.
 class Client {
  public:
   /// Validates the options. The first request makes the first connection.
@@ -39,6 +48,17 @@ class Client {
 
   /// The handle remains valid after the client is destroyed.
   Bucket bucket(std::string name) const { return {transport_, std::move(name)}; }
+
+  /// Creates the bucket unless it is configured already. A configured bucket is not changed; if it
+  /// differs in one of `properties`, the call fails with bucket_exists.
+  [[nodiscard]] Outcome<Bucket> create_bucket(std::string name,
+                                              const BucketProperties& properties = {}) const;
+
+  /// A copy with another timeout, which is clamped to between 1 ms and one day.
+  [[nodiscard]] Client with_timeout(std::chrono::milliseconds timeout) const;
+
+  /// Closes the watches and the idle connections of all copies. The client remains usable.
+  void close() const;
 
   /// The URLs of the given and the discovered nodes.
   std::vector<std::string> nodes() const;

@@ -21,6 +21,9 @@ struct LockOptions {
 
 /// Holds a lock under a lease of its own, which a background thread renews. The destructor releases
 /// it. The const members are safe to use from any thread; a moved-from Lock can only be destroyed.
+///
+/// In a child process, it is not held and release() does nothing, but fenced() works while the
+/// parent holds the lock.
 class Lock {
  public:
   /// `name` has 1 to 255 letters, digits and characters of "._-/:". After a failure of either kind,

@@ -18,7 +18,7 @@ struct Failure {
   Kind kind = Kind::not_applied;
   /// Why the last attempt failed: a code of the REST API, or one of the client's own
   /// (unreachable, untrusted, connection_lost, timeout, bad_response, invalid_argument,
-  /// watch_ended).
+  /// bucket_exists, watch_closed, watch_ended).
   std::string code{};
   std::string message{};
   unsigned status = 0;  ///< The HTTP status of the last attempt, or 0 without a response.

@@ -57,7 +57,7 @@ struct WriteOptions {
   // Strong buckets only.
   std::string if_match{};  ///< Write only if the key has this ETag; "*" is any.
   bool if_absent = false;  ///< Write only if the key does not exist.
-  std::string lease{};     ///< Delete the key when this lease ends; see Lock::lease().
+  std::string lease{};     ///< Delete the key when this lease ends; see Lease::id().
 
   /// Generated if empty. A key that the caller supplies may have been sent before, so every failure
   /// of the call is then outcome_unknown.

@@ -4,6 +4,7 @@
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/value.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -39,7 +40,7 @@ struct Event {
 };
 
 /// Long-polls from its cursor, and leaves a node that fails, is cut off or has too many watches.
-/// One thread at a time.
+/// One thread at a time, except for close().
 class Watch {
  public:
   /// The next event, or nothing if none comes within about `wait`. Fails with watch_ended if the
@@ -50,18 +51,22 @@ class Watch {
   /// repeat some that arrived in the same response.
   const std::string& cursor() const { return events_.empty() ? after_events_ : before_events_; }
 
+  /// Makes next() fail with watch_closed, also on copies; a blocked call returns within about a
+  /// second. Any thread or signal handler may call it. cursor() remains valid.
+  void close() const { *closed_ = true; }
+
  private:
   friend class Bucket;
 
-  Watch(std::shared_ptr<Transport> transport, std::string target, std::string since)
-      : transport_(std::move(transport)),
-        target_(std::move(target)),
-        after_events_(std::move(since)) {}
+  Watch(std::shared_ptr<Transport> transport, std::string target, std::string since);
 
+  bool closed() const;
   Outcome<void> poll(std::chrono::milliseconds wait);
 
   std::shared_ptr<Transport> transport_;
   std::string target_;
+  std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
+  std::uint64_t client_closes_;  // how often the client had been closed when the watch began
   std::deque<Event> events_;
   std::string before_events_;
   std::string after_events_;

@@ -54,7 +54,7 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, std::vector<PendingOpera
                   .headers = {{"Content-Type", "application/json"}},
                   .body = "{\"ops\":[",
                   .writes = true,
-                  .hold = transport.options().attempt_timeout,  // for the node's batch queue
+                  .hold = transport.attempt_timeout(),  // for the node's batch queue
                   .reconnect = reconnect,
                   .sends_timeout = false};
   for (const PendingOperation& each : pending) request.body.append(each.json).append(",");
@@ -74,7 +74,7 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, std::vector<PendingOpera
 
 /// Gives every operation its outcome. Returns the failure if a request failed as a whole.
 std::optional<Failure> run_chunk(Transport& transport, std::vector<PendingOperation> pending) {
-  const TimePoint deadline = std::chrono::steady_clock::now() + transport.options().timeout;
+  const TimePoint deadline = std::chrono::steady_clock::now() + transport.timeout();
   bool reconnect = false;
   for (unsigned round = 1; !pending.empty(); ++round) {
     Outcome<ChunkResponse> response =

@@ -3,7 +3,7 @@
 #include "client/sdk/batch.hpp"
 #include "client/sdk/expiry.hpp"
 #include "client/sdk/json_codec.hpp"
-#include "client/sdk/lease.hpp"
+#include "client/sdk/lease_keeper.hpp"
 #include "client/sdk/target.hpp"
 #include "client/sdk/transport.hpp"
 
@@ -88,6 +88,12 @@ Outcome<Entry> apply_change(const Bucket& bucket, std::string_view key, const En
 
 }  // namespace
 
+Bucket Bucket::with_timeout(Milliseconds timeout) const {
+  Bucket copy = *this;
+  copy.transport_ = transport_->with_timeout(timeout);
+  return copy;
+}
+
 Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) const {
   Request request{.target = key_path("kv", name_, key), .accepted_code = "not_found"};
   add_parameter(request.target, "consistency", options.consistency);
@@ -145,7 +151,7 @@ Outcome<Entry> Bucket::update(std::string_view key,
   if (!options.context.empty() || !options.if_match.empty() || options.if_absent ||
       !options.idempotency_key.empty())
     return invalid_call("update sets the context, the condition and the idempotency key itself");
-  const TimePoint deadline = std::chrono::steady_clock::now() + transport_->options().timeout;
+  const TimePoint deadline = std::chrono::steady_clock::now() + transport_->timeout();
   bool indeterminate = false;
   for (unsigned conflicts = 1;; ++conflicts) {
     Outcome<Entry> state = get(key, {options.consistency});
@@ -223,7 +229,7 @@ std::string Bucket::fence_header() const {
 }
 
 Failure Bucket::noted(Failure failure) const {
-  if (fence_.lease && failure.code == "fenced") fence_.lease->abandon();
+  if (fence_.lease && failure.code == "fenced") fence_.lease->abandon("a write was fenced");
   return failure;
 }
 

@@ -1,5 +1,6 @@
 #include <ouro/sdk/client.hpp>
 
+#include "client/sdk/creation.hpp"
 #include "client/sdk/token_source.hpp"
 #include "client/sdk/transport.hpp"
 
@@ -9,7 +10,7 @@
 namespace ouro::sdk {
 
 Outcome<Client> Client::open(const ClientOptions& options) {
-  if (options.timeout <= Milliseconds() || options.timeout > std::chrono::hours(24))
+  if (options.timeout <= Milliseconds() || options.timeout > call_timeout_max)
     return invalid_call("timeout must be positive and at most one day");
   if (options.attempt_timeout <= Milliseconds() ||
       options.attempt_timeout > std::chrono::minutes(1))
@@ -36,6 +37,18 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   if (!seeds) return invalid_call(seeds.error().message);
   return Client(std::make_shared<Transport>(std::move(checked), *std::move(seeds)));
 }
+
+Outcome<Bucket> Client::create_bucket(std::string name, const BucketProperties& properties) const {
+  const Outcome<void> created = create_unless_configured(*transport_, name, properties);
+  if (!created) return created.error();
+  return bucket(std::move(name));
+}
+
+Client Client::with_timeout(Milliseconds timeout) const {
+  return Client(transport_->with_timeout(timeout));
+}
+
+void Client::close() const { transport_->close(); }
 
 std::vector<std::string> Client::nodes() const {
   std::vector<std::string> urls;

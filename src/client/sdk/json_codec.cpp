@@ -153,6 +153,13 @@ Json compare_json(const Compare& compare) {
 
 }  // namespace
 
+Outcome<std::string> encode_properties(const BucketProperties& properties) {
+  Json object = Json::object();
+  for (const auto& property : properties)
+    std::visit([&](const auto& value) { object[property.first] = value; }, property.second);
+  return encode(object);
+}
+
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
                                             const std::string& idempotency_key) {
   if (const Outcome<void> valid = check_ttl(operation.options); !valid) return valid.error();
@@ -192,6 +199,18 @@ Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body) {
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
         members.push_back(parsed->front());
     return members;
+  });
+}
+
+Outcome<BucketState> decode_bucket(std::string_view body) {
+  return decode<BucketState>(body, [](const Json& object) {
+    BucketState state{object.at("configured").get<bool>()};
+    for (const auto& [field, value] : object.get_ref<const Json::object_t&>()) {
+      if (value.is_boolean()) state.properties[field] = value.get<bool>();
+      if (value.is_number_integer()) state.properties[field] = value.get<std::int64_t>();
+      if (value.is_string()) state.properties[field] = value.get<std::string>();
+    }
+    return state;
   });
 }
 

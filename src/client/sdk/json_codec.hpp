@@ -5,6 +5,7 @@
 #include "client/endpoint.hpp"
 #include "client/sdk/retry.hpp"
 
+#include <ouro/sdk/client.hpp>
 #include <ouro/sdk/operation.hpp>
 #include <ouro/sdk/scan.hpp>
 #include <ouro/sdk/watch.hpp>
@@ -35,6 +36,12 @@ struct BatchItemResult {
   std::optional<ErrorDocument> error{};
 };
 
+struct BucketState {
+  bool configured = false;
+  BucketProperties properties{};
+};
+
+Outcome<std::string> encode_properties(const BucketProperties& properties);
 /// One element of a batch's "ops".
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
                                             const std::string& idempotency_key);
@@ -44,6 +51,7 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
 
 ErrorDocument decode_error(unsigned status, std::string_view body);
 Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body);
+Outcome<BucketState> decode_bucket(std::string_view body);
 Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);
 Outcome<WatchPage> decode_watch_page(std::string_view body);

@@ -1,7 +1,7 @@
 #include <ouro/sdk/lock.hpp>
 
 #include "client/sdk/json_codec.hpp"
-#include "client/sdk/lease.hpp"
+#include "client/sdk/lease_keeper.hpp"
 #include "client/sdk/target.hpp"
 #include "client/sdk/transport.hpp"
 
@@ -12,7 +12,8 @@ namespace {
 
 /// Returns the token. Repeating the request with the same lease keeps the place in the queue.
 Outcome<std::string> queue_for_lock(Transport& transport, const std::string& target,
-                                    const Lease& lease, std::optional<std::chrono::seconds> wait) {
+                                    const LeaseKeeper& lease,
+                                    std::optional<std::chrono::seconds> wait) {
   using std::chrono::seconds;
   constexpr seconds request_wait_max{5};  // bounds the time to notice a node that hangs
   const TimePoint start = std::chrono::steady_clock::now();
@@ -50,8 +51,8 @@ Outcome<std::string> queue_for_lock(Transport& transport, const std::string& tar
 
 Outcome<Lock> Lock::acquire(const Bucket& bucket, const std::string& name,
                             const LockOptions& options) {
-  const Outcome<std::shared_ptr<Lease>> granted =
-      Lease::grant(bucket.transport_, bucket.name_, options.ttl);
+  const Outcome<std::shared_ptr<LeaseKeeper>> granted =
+      LeaseKeeper::grant(bucket.transport_, bucket.name_, {.ttl = options.ttl});
   if (!granted) return granted.error();
   Lock lock(bucket);  // from here on, a failure revokes the lease and so leaves the queue
   lock.fenced_.fence_ = {name, {}, *granted};

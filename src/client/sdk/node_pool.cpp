@@ -63,10 +63,12 @@ void NodePool::schedule_discovery(TimePoint when) {
 NodePool::Connection NodePool::take_connection(const client::Endpoint& node, bool fresh) {
   const std::lock_guard guard(mutex_);
   Connections& connections = connections_[node.url()];
-  if (fresh || connections.idle.empty()) return {.generation = connections.generation};
-  Connection connection = std::move(connections.idle.back());
-  connections.idle.pop_back();
-  return connection;
+  while (!fresh && !connections.idle.empty()) {
+    Connection connection = std::move(connections.idle.back());
+    connections.idle.pop_back();
+    if (connection.http.get_deleter().owner.is_current()) return connection;
+  }
+  return {ProcessLocal<net::HttpClient>(new net::HttpClient()), connections.generation};
 }
 
 void NodePool::return_connection(const client::Endpoint& node, Connection connection) {
@@ -85,6 +87,14 @@ void NodePool::drop_connections(const client::Endpoint& node, TimePoint now) {
   connections.next_drop = now + drop_interval;
   ++connections.generation;
   dropped.swap(connections.idle);
+}
+
+void NodePool::close_connections() {
+  const std::lock_guard guard(mutex_);
+  for (auto& [url, connections] : connections_) {
+    ++connections.generation;
+    connections.idle.clear();
+  }
 }
 
 }  // namespace ouro::sdk

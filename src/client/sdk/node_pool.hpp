@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/endpoint.hpp"
+#include "client/sdk/process_local.hpp"
 #include "client/sdk/retry.hpp"
 #include "net/http/http_client.hpp"
 
@@ -24,7 +25,7 @@ bool is_loopback_host(std::string_view host);
 class NodePool {
  public:
   struct Connection {
-    net::HttpClient http{};
+    ProcessLocal<net::HttpClient> http{};
     std::uint64_t generation = 0;
   };
 
@@ -43,12 +44,15 @@ class NodePool {
   bool claim_discovery(TimePoint now, Milliseconds interval);
   void schedule_discovery(TimePoint when);
 
-  /// A new connection if `fresh`, or if none is idle. No request waits for another's connection.
+  /// A new connection if `fresh`, or if none is idle. No request waits for another's connection,
+  /// and no child process gets one of its parent's.
   Connection take_connection(const client::Endpoint& node, bool fresh);
   void return_connection(const client::Endpoint& node, Connection connection);
   /// Closes the idle connections to `node` now, and those in use when they are returned. Does
   /// nothing within drop_interval of the last time.
   void drop_connections(const client::Endpoint& node, TimePoint now);
+  /// The same for every node, at any time.
+  void close_connections();
 
  private:
   struct Connections {

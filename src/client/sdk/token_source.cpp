@@ -22,13 +22,15 @@ Outcome<std::string> read_token_file(const std::string& path) {
   return token;
 }
 
-TokenSource::TokenSource(std::string token, std::string path)
-    : path_(std::move(path)), latest_(std::move(token)), accepted_(latest_) {}
+TokenSource::TokenSource(std::string token, std::string path, Logger log)
+    : path_(std::move(path)), log_(std::move(log)), latest_(std::move(token)), accepted_(latest_) {}
 
 std::string TokenSource::current() {
   if (path_.empty()) return latest_;
   Outcome<std::string> token = read_token_file(path_);
   const std::lock_guard guard(mutex_);
+  if (!std::exchange(unusable_, !token) && !token && log_)
+    log_(LogLevel::warning, "keeping the previous token: " + token.error().message);
   if (token) latest_ = *std::move(token);
   return latest_;
 }

@@ -1,6 +1,7 @@
 // The bearer token of a client: a fixed one, or the current content of a file.
 #pragma once
 
+#include <ouro/sdk/log.hpp>
 #include <ouro/sdk/outcome.hpp>
 
 #include <mutex>
@@ -17,7 +18,7 @@ Outcome<std::string> read_token_file(const std::string& path);
 class TokenSource {
  public:
   /// `token` is the fixed token if `path` is empty, and otherwise the file's present one.
-  TokenSource(std::string token, std::string path);
+  TokenSource(std::string token, std::string path, Logger log);
 
   /// Empty if there is none. While the file is missing or holds no token, the one that it held
   /// before.
@@ -29,9 +30,11 @@ class TokenSource {
 
  private:
   const std::string path_;
+  const Logger log_;
   std::mutex mutex_;  // guards everything below, which changes only if there is a file
   std::string latest_;
   std::string accepted_;
+  bool unusable_ = false;  // the file, when it was last read
 };
 
 }  // namespace ouro::sdk

@@ -35,6 +35,19 @@ Milliseconds retry_after(const net::HttpClientResponse& response) {
   return std::chrono::seconds(seconds);
 }
 
+/// Without the query, which can hold keys.
+std::string path_of(const Request& request) {
+  return request.target.substr(0, request.target.find('?'));
+}
+
+std::string sorted_urls(const std::vector<client::Endpoint>& nodes) {
+  std::set<std::string> urls;
+  for (const client::Endpoint& node : nodes) urls.insert(node.url());
+  std::string text;
+  for (const std::string& url : urls) text.append(text.empty() ? "" : ", ").append(url);
+  return text;
+}
+
 /// Why the attempt failed, or nothing if its response is the result of the call.
 std::optional<FailedAttempt> failure_of_attempt(const Result<net::HttpClientResponse>& response,
                                                 const Request& request) {
@@ -59,46 +72,74 @@ std::string new_idempotency_key() {
   return encode_base64({reinterpret_cast<const char*>(bits.data()), sizeof bits}, Base64::url);
 }
 
-bool back_off(unsigned failures, TimePoint deadline, Milliseconds least) {
+bool back_off(unsigned failures, TimePoint deadline, Milliseconds least,
+              const std::function<bool()>& cancelled) {
+  constexpr Milliseconds cancellation_interval{100};
   const auto limit = static_cast<std::uint64_t>(backoff_limit(failures).count());
-  const Milliseconds pause = least + Milliseconds(net::SystemRandom().below(limit));
+  Milliseconds pause = least + Milliseconds(net::SystemRandom().below(limit));
   if (std::chrono::steady_clock::now() + pause >= deadline) return false;
-  std::this_thread::sleep_for(pause);
+  for (; pause > Milliseconds(); pause -= cancellation_interval) {
+    std::this_thread::sleep_for(std::min(pause, cancellation_interval));
+    if (cancelled && cancelled()) return false;
+  }
   return true;
 }
 
+Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> seeds)
+    : options(std::move(given)),
+      tokens(options.token, options.token_file, options.log),
+      pool(shuffled(std::move(seeds))) {}
+
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
-    : options_(std::move(options)),
-      tokens_(options_.token, options_.token_file),
-      pool_(shuffled(std::move(seeds))) {}
+    : shared_(std::make_shared<Shared>(std::move(options), std::move(seeds))),
+      timeout_(shared_->options.timeout) {}
+
+std::shared_ptr<Transport> Transport::with_timeout(Milliseconds timeout) const {
+  auto copy = std::make_shared<Transport>(*this);
+  copy->timeout_ = std::clamp(timeout, Milliseconds(1), call_timeout_max);
+  return copy;
+}
+
+void Transport::close() {
+  ++shared_->closes;
+  shared_->pool.close_connections();
+}
+
+void Transport::log(LogLevel level, std::string_view message) const {
+  if (options().log) options().log(level, message);
+}
 
 Outcome<Response> Transport::send(const Request& request) {
-  const Milliseconds timeout = request.timeout.value_or(options_.timeout);
+  const Milliseconds timeout = request.timeout.value_or(timeout_);
   const TimePoint deadline = std::chrono::steady_clock::now() + timeout + request.hold;
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-  const Milliseconds attempt_timeout = std::min(timeout, options_.attempt_timeout);
+  const Milliseconds each_timeout = std::min(timeout, options().attempt_timeout);
   bool indeterminate = request.sent_before;
   bool reconnect = request.reconnect;
   std::set<std::string> excluded;
   Failure last;
   unsigned failures = 0;
-  while (const std::optional<client::Endpoint> node = pool_.pick(excluded)) {
+  while (const std::optional<client::Endpoint> node = shared_->pool.pick(excluded)) {
     const TimePoint sent = std::chrono::steady_clock::now();
-    auto [response, failed] = attempt(*node, request, attempt_timeout, reconnect);
+    auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
-      if (response && options_.discover && !request.timeout) discover(*node);
+      if (response && options().discover && !request.timeout) discover(*node);
       if (!failed) return Response{*std::move(response), *node, sent, indeterminate};
     }
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
     last = std::move(failed->failure);
     if (failed->retry == FailedAttempt::Retry::never) break;
+    if (request.cancelled && request.cancelled()) break;
+    log(LogLevel::warning,
+        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last.code);
     report_failure(*node, last);
     reconnect = needs_reconnect(last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
     // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
     // evaded that way.
     const bool waits = response && (response->status == 429 || failures + 1 >= nodes().size());
-    if (!back_off(++failures, deadline, waits ? retry_after(*response) : Milliseconds())) break;
+    const Milliseconds least = waits ? retry_after(*response) : Milliseconds();
+    if (!back_off(++failures, deadline, least, request.cancelled)) break;
   }
   last.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
   if (indeterminate) last.idempotency_key = request.idempotency_key;
@@ -106,8 +147,9 @@ Outcome<Response> Transport::send(const Request& request) {
 }
 
 void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
-  pool_.report_failure(node);
-  if (suggests_cut_off(failure)) pool_.drop_connections(node, std::chrono::steady_clock::now());
+  shared_->pool.report_failure(node);
+  if (suggests_cut_off(failure))
+    shared_->pool.drop_connections(node, std::chrono::steady_clock::now());
 }
 
 Transport::Attempt Transport::attempt(const client::Endpoint& node, const Request& request,
@@ -126,46 +168,58 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   http.body = request.body;
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
+  http.cancelled = request.cancelled;
   if (node.tls)
-    http.tls = net::HttpClientTls{options_.ca_file, options_.cert_file, options_.key_file};
-  NodePool::Connection connection = pool_.take_connection(node, reconnect);
-  Result<net::HttpClientResponse> response = send_with_token(connection.http, std::move(http));
+    http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
+  const TimePoint start = std::chrono::steady_clock::now();
+  NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
+  Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
   if (response && !(failed && needs_reconnect(failed->failure, request.long_poll)))
-    pool_.return_connection(node, std::move(connection));
+    shared_->pool.return_connection(node, std::move(connection));
+  if (options().log) {
+    const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);
+    log(LogLevel::debug, request.method + " " + node.url() + path_of(request) + ": " +
+                             (response ? std::to_string(response->status) : failed->failure.code) +
+                             " in " + std::to_string(time.count()) + " ms");
+  }
   return {std::move(response), std::move(failed)};
 }
 
 Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& connection,
                                                            net::HttpClientRequest http) {
-  std::string token = tokens_.current();
+  std::string token = shared_->tokens.current();
   if (token.empty()) return connection.send(http);
   http.fields.emplace_back("Authorization", "Bearer " + token);
   Result<net::HttpClientResponse> response = connection.send(http);
   if (response && response->status == 401) {
-    std::optional<std::string> other = tokens_.alternative_to(token);
+    std::optional<std::string> other = shared_->tokens.alternative_to(token);
     if (!other) return response;
+    log(LogLevel::warning,
+        http.host + " rejected the token; trying another one from the token file");
     token = *std::move(other);
     http.fields.back().second = "Bearer " + token;
     response = connection.send(http);
   }
   if (response && (response->status <= 300 || response->status == 404))
-    tokens_.note_accepted(token);
+    shared_->tokens.note_accepted(token);
   return response;
 }
 
 void Transport::discover(const client::Endpoint& source) {
   const TimePoint now = std::chrono::steady_clock::now();
-  if (!pool_.claim_discovery(now, discovery_retry_interval)) return;
+  if (!shared_->pool.claim_discovery(now, discovery_retry_interval)) return;
   const Request request{.target = "/v1/ring", .sends_timeout = false};
   const Result<net::HttpClientResponse> response =
-      attempt(source, request, std::min(discovery_timeout, options_.attempt_timeout), false)
-          .response;
+      attempt(source, request, std::min(discovery_timeout, attempt_timeout()), false).response;
   if (!response || response->status != 200) return;
   const Outcome<std::vector<client::Endpoint>> members = decode_members(response->body);
   if (!members) return;
-  pool_.set_members(source, shuffled(*members));
-  pool_.schedule_discovery(now + discovery_interval);
+  const std::string before = sorted_urls(nodes());
+  shared_->pool.set_members(source, shuffled(*members));
+  if (const std::string after = sorted_urls(nodes()); after != before)
+    log(LogLevel::info, "the nodes are now " + after);
+  shared_->pool.schedule_discovery(now + discovery_interval);
 }
 
 }  // namespace ouro::sdk

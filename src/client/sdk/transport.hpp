@@ -8,6 +8,11 @@
 
 #include <ouro/sdk/client.hpp>
 
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +20,8 @@
 #include <vector>
 
 namespace ouro::sdk {
+
+inline constexpr Milliseconds call_timeout_max = std::chrono::hours(24);
 
 /// A request that is safe to repeat.
 struct Request {
@@ -36,6 +43,8 @@ struct Request {
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
   /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
   std::optional<Milliseconds> timeout{};
+  /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
+  std::function<bool()> cancelled{};
 
   /// Makes this a write under `key`, or under a new key if that is empty.
   void make_idempotent(const std::string& key);
@@ -51,13 +60,17 @@ struct Response : net::HttpClientResponse {
 std::string new_idempotency_key();
 
 /// Sleeps for a random time up to backoff_limit(failures), plus `least`. Returns false at once if
-/// that would pass the deadline.
-bool back_off(unsigned failures, TimePoint deadline, Milliseconds least = {});
+/// that would pass the deadline, and once `cancelled` returns true.
+bool back_off(unsigned failures, TimePoint deadline, Milliseconds least = {},
+              const std::function<bool()>& cancelled = {});
 
 /// Shared by a Client and all that it hands out. Thread-safe.
 class Transport {
  public:
   Transport(ClientOptions options, std::vector<client::Endpoint> seeds);
+
+  /// A transport that shares everything else with this one.
+  std::shared_ptr<Transport> with_timeout(Milliseconds timeout) const;
 
   /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
@@ -66,10 +79,28 @@ class Transport {
   /// Moves later requests to the next node, and to new connections if this one may be cut off.
   void report_failure(const client::Endpoint& node, const Failure& failure);
 
-  const ClientOptions& options() const { return options_; }
-  std::vector<client::Endpoint> nodes() const { return pool_.nodes(); }
+  /// Closes the idle connections, and counts in closes().
+  void close();
+  std::uint64_t closes() const { return shared_->closes; }
+
+  void log(LogLevel level, std::string_view message) const;
+
+  /// As given to the client. This transport's timeouts are below.
+  const ClientOptions& options() const { return shared_->options; }
+  Milliseconds timeout() const { return timeout_; }
+  Milliseconds attempt_timeout() const { return std::min(timeout_, options().attempt_timeout); }
+  std::vector<client::Endpoint> nodes() const { return shared_->pool.nodes(); }
 
  private:
+  struct Shared {
+    Shared(ClientOptions given, std::vector<client::Endpoint> seeds);
+
+    const ClientOptions options;
+    TokenSource tokens;
+    NodePool pool;
+    std::atomic<std::uint64_t> closes = 0;
+  };
+
   struct Attempt {
     Result<net::HttpClientResponse> response;
     std::optional<FailedAttempt> failed;  ///< Absent if the response is the result of the call.
@@ -83,9 +114,8 @@ class Transport {
                                                   net::HttpClientRequest http);
   void discover(const client::Endpoint& source);
 
-  const ClientOptions options_;
-  TokenSource tokens_;
-  NodePool pool_;
+  std::shared_ptr<Shared> shared_;
+  Milliseconds timeout_;
 };
 
 }  // namespace ouro::sdk

@@ -5,6 +5,7 @@
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::sdk {
 namespace {
@@ -14,9 +15,22 @@ constexpr Milliseconds poll_time_min{100};
 // Bounds the time that it takes to notice a node that hangs.
 constexpr Milliseconds poll_time_max = std::chrono::seconds(10);
 
+Failure watch_closed() {
+  return {Failure::Kind::not_applied, "watch_closed", "the watch or its client was closed"};
+}
+
 }  // namespace
 
+Watch::Watch(std::shared_ptr<Transport> transport, std::string target, std::string since)
+    : transport_(std::move(transport)),
+      target_(std::move(target)),
+      client_closes_(transport_->closes()),
+      after_events_(std::move(since)) {}
+
+bool Watch::closed() const { return *closed_ || transport_->closes() != client_closes_; }
+
 Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
+  if (closed()) return watch_closed();
   const TimePoint start = std::chrono::steady_clock::now();
   wait = std::max(wait, Milliseconds());
   Milliseconds left = wait;
@@ -43,7 +57,9 @@ Outcome<void> Watch::poll(Milliseconds wait) {
   Request request{.target = target_, .hold = wait, .long_poll = true, .sends_timeout = false};
   add_parameter(request.target, "timeout", std::to_string(wait.count()));
   add_parameter(request.target, "since", after_events_);
+  request.cancelled = [this] { return closed(); };
   const Outcome<Response> response = transport_->send(request);
+  if (closed()) return watch_closed();
   if (!response) return response.error();
   Outcome<WatchPage> page = decode_watch_page(response->body);
   if (!page) return page.error();

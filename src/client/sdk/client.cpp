@@ -1,11 +1,16 @@
 #include <ouro/sdk/client.hpp>
 
+#include "client/sdk/creation.hpp"
+#include "client/sdk/token_source.hpp"
 #include "client/sdk/transport.hpp"
+
+#include <filesystem>
+#include <system_error>
 
 namespace ouro::sdk {
 
 Outcome<Client> Client::open(const ClientOptions& options) {
-  if (options.timeout <= Milliseconds() || options.timeout > std::chrono::hours(24))
+  if (options.timeout <= Milliseconds() || options.timeout > call_timeout_max)
     return invalid_call("timeout must be positive and at most one day");
   if (options.attempt_timeout <= Milliseconds() ||
       options.attempt_timeout > std::chrono::minutes(1))
@@ -15,6 +20,15 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   ClientOptions checked = options;
   // A token that was read from a file often ends with a newline.
   checked.token.erase(checked.token.find_last_not_of(" \r\n") + 1);
+  if (!options.token_file.empty()) {
+    if (!options.token.empty()) return invalid_call("token and token_file exclude each other");
+    std::error_code error;  // absolute() leaves symbolic links unresolved
+    checked.token_file = std::filesystem::absolute(options.token_file, error);
+    if (error) return invalid_call("cannot find " + options.token_file + ": " + error.message());
+    Outcome<std::string> token = read_token_file(checked.token_file);
+    if (!token) return token.error();
+    checked.token = *std::move(token);
+  }
   const auto uses_tls = [&checked](std::string_view host) {
     return !checked.ca_file.empty() || !checked.cert_file.empty() ||
            (!checked.token.empty() && !is_loopback_host(host));
@@ -23,6 +37,18 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   if (!seeds) return invalid_call(seeds.error().message);
   return Client(std::make_shared<Transport>(std::move(checked), *std::move(seeds)));
 }
+
+Outcome<Bucket> Client::create_bucket(std::string name, const BucketProperties& properties) const {
+  const Outcome<void> created = create_unless_configured(*transport_, name, properties);
+  if (!created) return created.error();
+  return bucket(std::move(name));
+}
+
+Client Client::with_timeout(Milliseconds timeout) const {
+  return Client(transport_->with_timeout(timeout));
+}
+
+void Client::close() const { transport_->close(); }
 
 std::vector<std::string> Client::nodes() const {
   std::vector<std::string> urls;

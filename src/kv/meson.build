@@ -82,6 +82,7 @@ kv_units = {
     'coordinator/read_path.cpp',
     'coordinator/replica_fetcher.cpp',
     'coordinator/replicator.cpp',
+    'coordinator/restored_values.cpp',
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',
     'coordinator/write_terms.cpp',

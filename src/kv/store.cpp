@@ -1,5 +1,6 @@
 #include "kv/store.hpp"
 
+#include "base/check.hpp"
 #include "kv/coordinator/write_terms.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/when_all.hpp"
@@ -161,6 +162,17 @@ Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
   const Instant deadline = request.deadline;
   WriteOrder order = order_of(std::move(request));
   Followed followed = follow(Operation::remove, order.name, journey);
+  Task<Outcome<Written>> written = writes_.write(std::move(order), deadline, followed.journey);
+  return counted(std::move(followed), std::move(written));
+}
+
+Task<Outcome<Written>> Store::put_record(Put request) {
+  // An older coordinator would store the record itself as the value.
+  check(with_.metadata.view()->feature_level() >= 3);
+  const Instant deadline = request.deadline;
+  WriteOrder order = order_of(std::move(request));
+  order.is_record = true;
+  Followed followed = follow(Operation::put, order.name, nullptr);
   Task<Outcome<Written>> written = writes_.write(std::move(order), deadline, followed.journey);
   return counted(std::move(followed), std::move(written));
 }

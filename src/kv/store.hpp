@@ -35,6 +35,7 @@ class Store final : public Coordinator, public Together {
   Task<Outcome<Written>> remove(Remove request, Journey* journey) override;
   Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                    TraceContext trace) override;
+  Task<Outcome<Written>> put_record(Put request) override;
 
   /// Forwarded writes, frames and fetches of peers, singly or in bundles.
   static bool is_request(std::uint16_t kind);

@@ -165,6 +165,9 @@ namespace {
 
 class LiteralTogether final : public kv::Together {
  public:
+  Task<kv::Outcome<kv::Written>> put_record(kv::Put /*request*/) override {
+    co_return kv::Failure();
+  }
   Task<kv::ManyWritten> write_together(std::vector<kv::Write> writes, Instant,
                                        TraceContext) override {
     kv::ManyWritten outcomes;

@@ -85,6 +85,48 @@ TEST_CASE("writes that the engine refuses as busy leave no gap in the arc's cloc
   CHECK(t.a().put(500, "w").frame.context.contains(after.frame.live.at(0).dot));
 }
 
+LocalWrite with_newer_values(LocalWrite write, std::size_t count) {
+  write.terms.restored_expiry = 0;
+  write.newer_values.assign(count, *write.value);
+  return write;
+}
+
+TEST_CASE("restored siblings are one commit and one frame, with a dot each", "[together]") {
+  Transfer t;
+  const std::uint64_t before = t.a().db().stats().commits;
+  LocalWrite write = with_newer_values(t.a().write_of(1, "v"), 99);
+  write.newer_values.back().expires = WallTime{1} << 60;
+  const Results results = coordinate(t.a(), {write});
+  REQUIRE(results[0]);
+  CHECK(t.a().db().stats().commits - before == 1);
+  CHECK(t.a().values(1).size() == 100);
+  const Frame& frame = results[0]->frame;
+  CHECK(std::ranges::equal(frame.names, frame.live, {}, {}, &Sibling::dot));
+  CHECK(std::ranges::is_sorted(frame.live, std::less<>(), &Sibling::stamp));
+  CHECK((frame.live.front().expires == 0 && frame.live.back().expires == WallTime{1} << 60));
+  CHECK(frame.context == t.a().clock());
+  t.a().put(2, "v");
+  CHECK(t.a().clock().dot_count() == 101);
+}
+
+TEST_CASE("restored siblings that are rejected leave no gap in the arc's clock", "[together]") {
+  Transfer t;
+  const LocalWrite too_many = with_newer_values(t.a().write_of(1, "v"), sibling_count_max);
+  CHECK(coordinate(t.a(), {too_many})[0].error().code == ErrorCode::invalid_argument);
+  const std::string value(128 << 10, 'v');
+  std::vector<std::shared_ptr<const std::optional<Results>>> writes;
+  for (unsigned key = 0; key < 100; ++key) {
+    writes.push_back(
+        t.a().begin(coordinate_all(t.a(), {with_newer_values(t.a().write_of(key, value), 3)})));
+    t.scheduler.run_for(std::chrono::microseconds(20));
+  }
+  t.scheduler.run_for(std::chrono::seconds(10));
+  REQUIRE(std::ranges::any_of(writes, [](const auto& done) { return !done->value().front(); }));
+  t.a().put(500, "v");
+  CHECK(t.a().clock().intervals().size() == 1);
+  CHECK(t.a().clock().intervals().front().first == 1);
+}
+
 TEST_CASE("what is wrong with one write leaves the others alone", "[together]") {
   Transfer t;
   t.a().put(1, "before");

@@ -90,13 +90,17 @@ std::optional<Problem> problem_with_transfer(const Services& with, const kv::Ran
 }
 
 bool is_storable(const RecordValue& value) {
-  return value.bytes.size() <= kv::value_size_max && value.meta.size() <= kv::meta_size_max &&
+  constexpr std::uint64_t expiry_max = std::numeric_limits<std::int64_t>::max();
+  return value.expires <= expiry_max && value.bytes.size() <= kv::value_size_max &&
+         value.meta.size() <= kv::meta_size_max &&
          value.content_type.size() <= kv::content_type_size_max && is_well_formed_meta(value.meta);
 }
 
 /// Fills `batch.records`, and returns how many keys are left out because they have expired.
 Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
+  constexpr std::size_t restore_values_max = 100'000;
   std::set<std::string_view> keys;
+  std::size_t values = 0;
   RecordIterator each(batch.body.view());
   while (each.next()) {
     BackupRecord record = each.record();
@@ -104,9 +108,11 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
         !std::ranges::all_of(record.values, is_storable))
       return Problem(400, "bad_body",
                      "a record repeats a key, or exceeds the limits of keys and values");
-    if (keys.size() > restore_records_max)
+    values += record.values.size();
+    if (keys.size() > restore_records_max || values > restore_values_max)
       return Problem(413, "batch_too_large",
-                     "a request has at most " + std::to_string(restore_records_max) + " records");
+                     "a request has at most " + std::to_string(restore_records_max) +
+                         " records and " + std::to_string(restore_values_max) + " values");
     std::erase_if(record.values, [&batch](const RecordValue& value) {
       return !batch.remove && value.expires != 0 && value.expires <= batch.now;
     });

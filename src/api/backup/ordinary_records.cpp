@@ -22,7 +22,19 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   return put;
 }
 
-/// Writes the values, oldest first, with one context, so that they become siblings of each other.
+kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::string context) {
+  std::string encoded;
+  append_record(encoded, record);
+  kv::Put put;
+  put.name = {batch.bucket, std::string(record.key)};
+  put.value = SharedBytes(std::move(encoded));
+  put.context = std::move(context);
+  put.deadline = batch.deadline;
+  return put;
+}
+
+/// Writes the values as siblings of each other. Below feature level 3 that takes one write for
+/// each, oldest first and with one context, and each write stores all earlier values again.
 /// The context is that of a read, or if they are appended one that covers nothing.
 Task<void> write_values(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
                         std::optional<Problem>& problem) {
@@ -35,6 +47,13 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
     const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
     if (found) context = found->context;
     if (!found) problem = problem_of(found.error());
+  }
+  if (!problem && record.values.size() > 1 && with.together != nullptr &&
+      with.metadata.view()->feature_level() >= 3) {
+    kv::Put put = record_put(batch, record, std::move(context));
+    const kv::Outcome<kv::Written> written = co_await with.together->put_record(std::move(put));
+    if (!written) problem = problem_of(written.error());
+    co_return;
   }
   for (auto value = record.values.rbegin(); !problem && value != record.values.rend(); ++value) {
     kv::Put put = restoring_put(with, batch, record.key, *value);

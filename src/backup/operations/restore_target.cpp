@@ -46,10 +46,10 @@ WallTime comparison_horizon(const BucketBackup& bucket, WallTime now) {
   return horizon;
 }
 
-Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch) {
+Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch, unsigned feature_level) {
   RecordIterator first(batch.records);
   if (!first.next() || !needs_parts(first.record())) return cluster.write(batch);
-  for (const std::string& part : record_parts(first.record())) {
+  for (const std::string& part : record_parts(first.record(), feature_level)) {
     batch.records = part;
     Result<std::uint64_t> expired = cluster.write(batch);
     if (!expired) return expired;
@@ -77,7 +77,7 @@ Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environm
       if (!now) return now.error();
       if (!now->may_be(target)) return cluster_replaced();
     }
-    return write_in_parts(cluster, batch);
+    return write_in_parts(cluster, batch, target.feature_level);
   });
 }
 

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::uint64_t rejections_shown_max = 20;
 constexpr std::size_t cached_buckets_max = 10'000;
+/// Each client write stores the key's earlier values again, so more than this are restored instead.
+constexpr std::size_t separate_writes_max = 8;
 
 }  // namespace
 
@@ -125,7 +127,9 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
     }
     context = found->value("context", "");
   }
-  if (exceeds_write_limits(record, limits)) return restore(record, limits);
+  if (exceeds_write_limits(record, limits) ||
+      (record.values.size() > separate_writes_max && restore_level() >= 3))
+    return restore(record, limits);
   for (auto value = record.values.rbegin(); !dry_run_ && value != record.values.rend(); ++value) {
     const std::string once = new_idempotency_key();
     const std::optional<Json> result = batches_.run_one(
@@ -137,11 +141,21 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
   return true;
 }
 
+unsigned Importer::restore_level() {
+  if (!restore_level_) {
+    const Result<client::Answer> answer = ask(client_, reach_, {"GET", "/v1/backup"});
+    const Json info = answer && answer->ok() ? Json::parse(answer->body, nullptr, false) : Json();
+    const bool usable = info.is_object() && info.value("time_state", "") != "stepped";
+    restore_level_ = usable ? info.value("feature_level", 0U) : 0;
+  }
+  return *restore_level_;
+}
+
 // A dry run sends no records, which checks the permission and writes nothing.
 bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
-  const std::optional<client::Answer> answer =
-      batches_.restore(record.bucket, dry_run_ ? std::vector<std::string>(1)
-                                               : restore_parts(record, limits, unix_time_ms()));
+  const std::optional<client::Answer> answer = batches_.restore(
+      record.bucket, dry_run_ ? std::vector<std::string>(1)
+                              : restore_parts(record, limits, unix_time_ms(), restore_level()));
   if (!answer) return false;
   if (answer->ok()) {
     ++stored_;
@@ -149,9 +163,14 @@ bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
   }
   denied_ = denied_ || answer->status == 403;
   reject({record.line, record.key},
-         fmt::format("its {} siblings exceed the limits of client writes, and restoring them "
-                     "failed: {} ({} {})",
-                     record.values.size(), answer->detail, answer->status, answer->code));
+         fmt::format(
+             "{} failed: {} ({} {})",
+             exceeds_write_limits(record, limits)
+                 ? fmt::format(
+                       "its {} siblings exceed the limits of client writes, and restoring them",
+                       record.values.size())
+                 : "restoring its siblings",
+             answer->detail, answer->status, answer->code));
   return true;
 }
 

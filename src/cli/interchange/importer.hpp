@@ -5,6 +5,7 @@
 #include "cli/interchange/batch_operation.hpp"
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -40,6 +41,8 @@ class Importer {
   const BucketLimits& limits_of(const std::string& bucket);
   bool enqueue(const ImportRecord& record);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
+  /// The cluster's feature level, or 0 if this user cannot restore now.
+  unsigned restore_level();
   bool restore(const ImportRecord& record, const BucketLimits& limits);
   void reject(const Origin& origin, std::string_view reason);
   /// Returns whether the operation succeeded, and rejects the record if not.
@@ -51,6 +54,7 @@ class Importer {
   const bool dry_run_;
   std::map<std::string, BucketLimits> limits_;
   bool limits_unknown_ = false;
+  std::optional<unsigned> restore_level_;
 
   std::vector<std::string> operations_;
   std::vector<Origin> origins_;

@@ -24,6 +24,11 @@ class Together {
   /// disk carry them all, so that a hundred cost little more than a few. Answers in their order.
   virtual Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                            TraceContext trace) = 0;
+
+  /// Restores several siblings of a key in one write. `request.value` is a backup record
+  /// (runtime/backup_records.hpp), which gives each value its content type, metadata and expiry.
+  /// The bucket's limits on values and siblings do not apply. Needs feature level 3.
+  virtual Task<Outcome<Written>> put_record(Put request) = 0;
 };
 
 }  // namespace ouro::kv

@@ -1,6 +1,7 @@
 #include "kv/coordinator/write_parts.hpp"
 
 #include "base/check.hpp"
+#include "kv/coordinator/restored_values.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
@@ -111,6 +112,15 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
     Result<DotSet> context = decode_context(*order.context, placed.key_hash);
     if (!context) return bad_context(context.error());
     write.context = std::move(*context);
+  }
+  if (order.is_record) {
+    Outcome<std::vector<Sibling>> values = restored_values(order.value);
+    if (!values) return values.error();
+    write.terms.restored_expiry = values->front().expires;
+    write.value = std::move(values->front());
+    values->erase(values->begin());
+    write.newer_values = std::move(*values);
+    return write;
   }
   if (order.removes && order.terms.idempotency_key.empty()) return write;
   write.value.emplace();

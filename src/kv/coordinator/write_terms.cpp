@@ -79,6 +79,7 @@ engine::Durability on_disk(cluster::Durability durability) {
 std::optional<Failure> check_sizes(const WriteOrder& order,
                                    const cluster::BucketProperties& bucket) {
   if (!order.removes && !cluster::takes_values(bucket)) return name_is_closed();
+  if (order.is_record) return check_size("the record", order.value.size(), record_size_max);
   const std::uint64_t value_max = order.terms.restored_expiry
                                       ? value_size_max
                                       : std::min<std::uint64_t>(bucket.value_max, value_size_max);

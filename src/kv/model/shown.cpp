@@ -42,7 +42,9 @@ std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Con
   // The first attempt at a write stands for all.
   for (auto value = values.begin(); value != values.end();) {
     const auto again = [&](const Sibling* earlier) { return same_write(**value, *earlier); };
-    value = std::any_of(value + 1, values.end(), again) ? values.erase(value) : value + 1;
+    const bool repeats =
+        !(*value)->idempotency_key.empty() && std::any_of(value + 1, values.end(), again);
+    value = repeats ? values.erase(value) : value + 1;
   }
   if (conflicts == cluster::Conflicts::lww && values.size() > 1) values.resize(1);
   std::erase_if(values, [now](const Sibling* value) { return expired(*value, now); });

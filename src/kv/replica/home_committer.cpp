@@ -233,6 +233,8 @@ void HomeCommitter::installed(const Changed& change, bool durable) {
   --state.pending;
   ArcState& queued_in = state_.arcs[change.arc];
   --queued_in.pending;
+  // The search is quadratic, and a change may bring thousands of dots.
+  if (state.on_its_way == learned) state.on_its_way.clear();
   std::erase_if(state.on_its_way,
                 [&](const Dot& dot) { return std::ranges::count(learned, dot) > 0; });
   const auto tell = [&](ArcState& arc) {

@@ -175,7 +175,7 @@ struct HomeState::Draft {
   Object object;
   DotSet seen;
   std::vector<Dot> learned;
-  std::optional<Dot> minted{};  ///< The one of `learned` that was made for this change.
+  std::size_t minted = 0;  ///< How many of the last of `learned` were made for this change.
 };
 
 /// A change of one key as a part of a batch.
@@ -218,10 +218,12 @@ class HomeState::Changes {
   void return_dots() {
     for (auto change = all_.rbegin(); change != all_.rend(); ++change) {
       ArcState& arc = home_->arcs[change->arc];
-      const std::optional<Dot>& dot = change->draft.minted;
-      if (!dot || dot->counter != arc.counter) continue;
-      --arc.counter;
-      if (!arc.recent.empty() && arc.recent.back().first == *dot) arc.recent.pop_back();
+      auto dot = change->draft.learned.rbegin();
+      for (std::size_t left = change->draft.minted; left > 0 && dot->counter == arc.counter;
+           --left, ++dot) {
+        --arc.counter;
+        if (!arc.recent.empty() && arc.recent.back().first == *dot) arc.recent.pop_back();
+      }
     }
   }
   void reserve(std::size_t count) { all_.reserve(count); }

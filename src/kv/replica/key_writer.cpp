@@ -87,6 +87,7 @@ class KeyWriter::WriteGroup final : public Group {
       member.durability = write.terms.durability;
       if (write.elsewhere) continue;
       member.bytes = write.value ? size_of(*write.value) : 0;
+      for (const Sibling& value : write.newer_values) member.bytes += size_of(value);
       member.hold.emplace(writer.state_, std::move(write.data_key));
     }
   }

@@ -62,6 +62,8 @@ struct LocalWrite {
   std::optional<LocalObject> elsewhere{};
   /// Without `context`: what other replicas have seen. It is replaced like what is live here.
   DotSet also_replaces{};
+  /// Of a restore: more siblings for `value`, oldest first, with their expiry. Each gets a dot.
+  std::vector<Sibling> newer_values{};
 };
 
 /// A frame from another replica, and where it belongs.

@@ -5,7 +5,10 @@
 #include "kv/request.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <limits>
+#include <span>
 #include <utility>
 
 namespace ouro::kv {
@@ -172,16 +175,18 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
     if (result.existed && write.terms.require_context && !write.context) return context_missing();
     // R1: whatever others tell of this run, no dot is minted that anybody knows.
     arc.counter = std::max(arc.counter, arc.seen.last_counter(parts_.self));
-    if (arc.counter == counter_max) return not_registered();  // closed: this node was removed
+    draft.minted = 1 + write.newer_values.size();
+    if (counter_max - arc.counter < draft.minted) return not_registered();  // this node was removed
     result.dot = {parts_.self, arc.counter + 1};
     const Extent before = extent_of(draft.object);
     replace(draft.object, draft.seen, result.dot, write);
+    if (draft.minted > 1) add_newer_values(draft, result.dot, write);
     if (const Status room = check_room(before, extent_of(draft.object), write.terms); !room)
       return room.error();
-    draft.learned.push_back(result.dot);
-    draft.minted = result.dot;
-    ++arc.counter;
-    state_.note_minted(arc, result.dot, data_key);
+    while (draft.learned.size() < draft.minted) {
+      draft.learned.push_back({parts_.self, ++arc.counter});
+      state_.note_minted(arc, draft.learned.back(), data_key);
+    }
   }
 
   result.siblings = count_shown(draft.object, conflicts, now);
@@ -193,10 +198,13 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   DotSet context = filled_context(draft.object, known);
   for (const Dot& dot : key.on_its_way) context.add(dot);
   context.add(result.dot);
+  const auto newer = std::span(draft.learned).subspan(draft.learned.empty() ? 0 : 1);
+  for (const Dot& dot : newer) context.add(dot);
   if (write.replicated) {
     result.frame = {draft.object.live, HomeState::without_others(arc, data_key, context),
                     key.on_its_way};
     result.frame.names.push_back(result.dot);
+    result.frame.names.insert(result.frame.names.end(), newer.begin(), newer.end());
   }
   result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
@@ -267,6 +275,22 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
   if (lost) parts_.statistics->lww_discarded.add();
 }
 
+/// Gives LocalWrite::newer_values the dots that follow `dot`, and puts them beside its value.
+void WriteRules::add_newer_values(Draft& draft, Dot dot, LocalWrite& write) {
+  std::vector<Sibling>& live = draft.object.live;
+  const auto at = std::ranges::upper_bound(live, dot, std::less<>(), &Sibling::dot);
+  for (Sibling& value : write.newer_values) {
+    ++dot.counter;
+    value.dot = dot;
+    write.terms.restored_expiry = value.expires;
+    date(value, draft.object, write);
+    draft.seen.add(dot);
+  }
+  live.insert(at, std::move_iterator(write.newer_values.begin()),
+              std::move_iterator(write.newer_values.end()));
+  settle(draft.object, draft.seen);
+}
+
 DotSet WriteRules::check_frame(const AddressedFrame& told, Keys::iterator key) {
   if (!told.unconditional) return {};
   const Dot& write = *told.unconditional;
@@ -301,8 +325,8 @@ Result<bool> WriteRules::merge_frame(ArcId arc_id, Keys::iterator key, const Fra
   draft.learned = std::move(merged.learned);
   const auto minted = state_.reconcile_retries(arc, key->first, draft.object, draft.seen, merged);
   if (!minted) return minted.error();
-  draft.minted = *minted;
-  if (draft.minted) draft.learned.push_back(*draft.minted);
+  draft.minted = *minted ? 1 : 0;
+  if (*minted) draft.learned.push_back(**minted);
   draft.object.rest.subtract(passed);
   state_.count(key->first, state.object, draft.object, merged);
   // Nothing new, and what is known is durable. (While changes of the key are under way the commit

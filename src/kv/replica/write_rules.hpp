@@ -39,6 +39,7 @@ class WriteRules {
                              Draft& draft);
   void date(Sibling& value, const Object& object, const LocalWrite& write);
   void replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write);
+  void add_newer_values(Draft& draft, Dot dot, LocalWrite& write);
 
   HomeState& state_;
   const HomeParts& parts_;

@@ -128,6 +128,7 @@ Message encode(const WriteOrder& order) {
   proto.set_last_resort(order.last_resort);
   if (order.terms.restored_expiry) proto.set_restored_expiry(*order.terms.restored_expiry);
   proto.set_keep_ttl(order.terms.keep_ttl);
+  proto.set_is_record(order.is_record);
   Message message = pack(MessageKind::write, proto);
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -153,6 +154,7 @@ Result<WriteOrder> decode_write(const Message& message) {
   order.last_resort = proto->last_resort();
   if (proto->has_restored_expiry()) order.terms.restored_expiry = proto->restored_expiry();
   order.terms.keep_ttl = proto->keep_ttl();
+  order.is_record = proto->is_record();
   order.trace = trace_of(*proto);
   return order;
 }

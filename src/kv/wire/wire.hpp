@@ -40,6 +40,7 @@ struct WriteOrder {
   std::optional<std::uint64_t> ttl_seconds;
   std::string meta;
   bool last_resort = false;  ///< As LocalWrite::last_resort.
+  bool is_record = false;    ///< `value` holds several values; see Together::put_record().
   TraceContext trace{};
 };
 

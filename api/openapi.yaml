@@ -68,6 +68,7 @@ paths:
         - { name: If-Unmodified-Since, in: header, schema: { type: string } }
         - { name: Range, in: header, schema: { type: string }, description: A single byte range. }
         - { name: If-Range, in: header, schema: { type: string } }
+        - { name: Prefer, in: header, schema: { type: string }, description: "small-headers omits the Ouro-Meta-* headers if there are more than 64 or they exceed 8 KiB." }
         - { name: Want-Repr-Digest, in: header, schema: { type: string }, description: "sha-256=1 requests a digest even if none was stored." }
       responses: &found
         "200": { $ref: "#/components/responses/Value" }
@@ -1177,6 +1178,7 @@ components:
         Ouro-Lease: { schema: { $ref: "#/components/schemas/Hex16" } }
         Ouro-Expires: { schema: { type: string, format: date-time } }
         "Ouro-Meta-*": { schema: { type: string } }
+        Ouro-Missing-Meta: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of metadata items, if they are too large for headers and all omitted. A batch returns them." }
         Repr-Digest: { schema: { type: string, pattern: "^sha-256=:[A-Za-z0-9+/=]{44}:$" } }
         Accept-Ranges: { schema: { const: bytes } }
         Content-Range: { schema: { type: string, pattern: "^bytes " } }

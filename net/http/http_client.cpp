@@ -14,7 +14,7 @@
 namespace ouro::net {
 namespace {
 
-constexpr std::size_t response_head_max = 64 << 10;
+constexpr std::size_t response_head_max = 256 << 10;
 
 /// The state of one request, shared with libcurl's callbacks.
 struct Transfer {

@@ -45,3 +45,10 @@ suites += {'api': [
     'strong_requests_test.cpp',
     'strong_streams_test.cpp',
   ), [api, sim, json]]}
+
+# It replaces operator new, as the sanitizers do.
+if get_option('b_sanitize') == 'none'
+  suites += {'bodies': [
+    files('bodies/heap_meter.cpp', 'bodies/hostile_bodies.cpp', 'bodies/json_bodies_test.cpp'),
+    [api, sim, json]]}
+endif

@@ -45,6 +45,22 @@ TEST_CASE("an expiry is parsed to the millisecond, and other text is a bad respo
     CHECK(verdict(parse_expiry(text)) == "not applied: bad_response");
 }
 
+TEST_CASE("a get returns metadata that is too large for headers") {
+  const Bucket bucket = direct("strong");
+  Metadata many;
+  for (unsigned i = 0; i < 10'000; ++i) many.emplace(std::to_string(i), "");
+  bucket.batch({Operation::put("described", "v", {.meta = many})}).at(0).value();
+  CHECK(stored(bucket, "described").meta == many);
+
+  std::string repeated;
+  for (unsigned i = 0; i < 20'000; ++i) repeated += "AWEA";  // the name "a" with an empty value
+  script("pass*");
+  raw("POST", "/v1/batch",
+      R"({"ops":[{"op":"put","bucket":"strong","key":"described","meta_base64":")" + repeated +
+          R"("}]})");
+  CHECK(stored(bucket, "described").meta == Metadata{{"a", ""}});
+}
+
 TEST_CASE("a transaction compares, reads and removes ranges") {
   const Bucket bucket = direct("strong");
   const KeyRange keys{.prefix = "r\xff/"};

@@ -12,18 +12,6 @@
 namespace ouro::api {
 namespace {
 
-/// Copying a value recurses, so the depth is bounded while parsing.
-JsonReader shallow_reader(std::string_view body) {
-  constexpr int depth_max = 8;
-  bool too_deep = false;
-  const auto keep = [&too_deep](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    too_deep = too_deep || depth > depth_max;
-    return !too_deep;
-  };
-  nlohmann::json parsed = nlohmann::json::parse(body, keep, false);
-  return JsonReader(too_deep ? nlohmann::json() : std::move(parsed));
-}
-
 /// A list of strings that must be present, and may be empty.
 std::vector<std::string> read_strings(JsonReader& reader, const char* name) {
   const std::string wanted = std::string("\"") + name + "\" must be a list of strings";
@@ -66,7 +54,9 @@ Checked<cluster::Grant> read_grant(nlohmann::json object) {
 cluster::Role read_role(JsonReader& reader) {
   if (!reader.has("grants")) reader.fail("\"grants\" is missing");
   cluster::Role role;
-  for (nlohmann::json& object : reader.objects("grants")) {
+  std::vector<nlohmann::json> objects = reader.objects("grants");
+  role.grants.reserve(objects.size());
+  for (nlohmann::json& object : objects) {
     Checked<cluster::Grant> grant = read_grant(std::move(object));
     if (!grant) {
       reader.fail(grant.error());
@@ -98,10 +88,60 @@ void skip_echoed(JsonReader& reader, std::string_view name) {
   reader.has("pending");
 }
 
+/// Collects the entries of an import, and stops as soon as there are more than a cluster can have.
+class AccessImport {
+ public:
+  std::optional<Problem> add(const std::string& list, nlohmann::json item) {
+    if (list != "roles" && list != "users")
+      return Problem(400, "bad_body", "unknown field \"" + list + "\"; valid fields: roles, users");
+    JsonReader entry(std::move(item));
+    list == "roles" ? add_role(entry) : add_user(entry);
+    if (auto problem = entry.problem()) return problem;
+    if (fits()) return std::nullopt;
+    return Problem(413, "body_too_large",
+                   "a cluster has at most " + std::to_string(Limits::roles) + " roles and " +
+                       std::to_string(Limits::users) + " users, of " +
+                       std::to_string(Limits::policy_bytes) + " bytes together");
+  }
+
+  cluster::ChangeAccess take() { return std::move(change_); }
+
+ private:
+  using Limits = cluster::AccessLimits;
+
+  void add_role(JsonReader& entry) {
+    constexpr std::size_t grant_size_min = 3;  // two sizes and the verbs
+    std::string name = entry.text("name");
+    const bool builtin = entry.flag("builtin") && cluster::builtin_roles().contains(name);
+    cluster::Role role = read_role(entry);
+    if (builtin) return;
+    bytes_ += role.grants.size() * grant_size_min;
+    for (const cluster::Grant& grant : role.grants)
+      bytes_ += grant.bucket.size() + grant.prefix.size();
+    if (!change_.roles.emplace(std::move(name), std::move(role)).second)
+      entry.fail("a role is listed twice");
+  }
+
+  void add_user(JsonReader& entry) {
+    std::string name = entry.text("name");
+    if (!change_.users.emplace(std::move(name), read_user(entry)).second)
+      entry.fail("a user is listed twice");
+  }
+
+  bool fits() const {
+    return change_.roles.size() <= Limits::roles &&
+           change_.users.size() <= Limits::users + Limits::enrolled &&
+           bytes_ <= Limits::policy_bytes;
+  }
+
+  cluster::ChangeAccess change_;
+  std::size_t bytes_ = 0;  // a lower bound on the encoded size of the grants
+};
+
 }  // namespace
 
 Checked<cluster::Role> parse_role(std::string_view body, std::string_view name) {
-  JsonReader reader = shallow_reader(body);
+  JsonReader reader(body);
   skip_echoed(reader, name);
   reader.flag("builtin");
   cluster::Role role = read_role(reader);
@@ -110,7 +150,7 @@ Checked<cluster::Role> parse_role(std::string_view body, std::string_view name) 
 }
 
 Checked<cluster::User> parse_user(std::string_view body, std::string_view name) {
-  JsonReader reader = shallow_reader(body);
+  JsonReader reader(body);
   skip_echoed(reader, name);
   cluster::User user = read_user(reader);
   if (auto problem = reader.problem()) return *std::move(problem);
@@ -118,7 +158,7 @@ Checked<cluster::User> parse_user(std::string_view body, std::string_view name) 
 }
 
 Checked<TokenRequest> parse_token_request(std::string_view body) {
-  JsonReader reader = shallow_reader(body);
+  JsonReader reader(body);
   TokenRequest request{reader.text("user")};
   if (reader.has("ttl")) {
     request.ttl_seconds = reader.number("ttl");
@@ -131,27 +171,15 @@ Checked<TokenRequest> parse_token_request(std::string_view body) {
 }
 
 Checked<cluster::ChangeAccess> parse_access_import(std::string_view body) {
-  JsonReader reader = shallow_reader(body);
-  cluster::ChangeAccess change;
-  for (nlohmann::json& object : reader.objects("roles")) {
-    JsonReader entry(std::move(object));
-    std::string name = entry.text("name");
-    const bool builtin = entry.flag("builtin") && cluster::builtin_roles().contains(name);
-    cluster::Role role = read_role(entry);
-    if (!builtin && !change.roles.emplace(std::move(name), std::move(role)).second)
-      entry.fail("a role is listed twice");
-    if (auto problem = entry.problem()) return *std::move(problem);
-  }
-  for (nlohmann::json& object : reader.objects("users")) {
-    JsonReader entry(std::move(object));
-    std::string name = entry.text("name");
-    cluster::User user = read_user(entry);
-    if (!change.users.emplace(std::move(name), std::move(user)).second)
-      entry.fail("a user is listed twice");
-    if (auto problem = entry.problem()) return *std::move(problem);
-  }
+  AccessImport entries;
+  JsonReader reader(body, [&entries](const std::string& list, nlohmann::json item) {
+    return entries.add(list, std::move(item));
+  });
+  // They are empty by now, but must be lists.
+  reader.objects("roles");
+  reader.objects("users");
   if (auto problem = reader.problem()) return *std::move(problem);
-  return change;
+  return entries.take();
 }
 
 }  // namespace ouro::api

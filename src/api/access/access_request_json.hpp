@@ -25,7 +25,7 @@ struct TokenRequest {
 };
 Checked<TokenRequest> parse_token_request(std::string_view body);
 
-/// {"roles":[...],"users":[...]}. Built-in roles are skipped.
+/// {"roles":[...],"users":[...]}. Built-in roles are skipped. Other problem: body_too_large (413).
 Checked<cluster::ChangeAccess> parse_access_import(std::string_view body);
 
 }  // namespace ouro::api

@@ -19,7 +19,8 @@ NodeId node_named(JsonReader& reader, const State& state, const std::string& nam
   const auto node = cluster::member_named(state, name);
   if (node) return *node;
   std::string known;
-  for (const auto& [id, member] : state.members) known += (known.empty() ? "" : ", ") + member.name;
+  for (auto at = state.members.begin(); at != state.members.end() && known.size() < 400; ++at)
+    known += (known.empty() ? "" : ", ") + at->second.name;
   reader.fail(Problem(404, "unknown_node",
                       "there is no node named \"" + name.substr(0, 80) +
                           "\" in this cluster; its nodes are " + known.substr(0, 400)));

@@ -2,6 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
+#include "base/check.hpp"
 
 #include <cctype>
 #include <string>
@@ -32,6 +33,13 @@ void for_each_field(const HttpResponse& response, Tell tell) {
   }
 }
 
+/// The last member of a siblings_json() document, with the comma before it.
+std::string_view values_member(std::string_view siblings) {
+  const std::size_t begin = siblings.find(",\"values\":");
+  check(begin != siblings.npos && siblings.ends_with("]}\n"));
+  return siblings.substr(begin, siblings.size() - 2 - begin);
+}
+
 /// Straight into the text, for there may be a thousand, with long values.
 void put_result(std::string& out, const HttpResponse& response) {
   out += "{\"status\":";
@@ -54,6 +62,7 @@ void put_result(std::string& out, const HttpResponse& response) {
     out += '}';
   }
   if (response.status == 200) put_json_bytes(out, "value", response.body.view());
+  if (response.status == 300) out += values_member(response.body.view());
   out += '}';
 }
 
@@ -65,7 +74,7 @@ void put_document(Json& result, std::string_view body) {
     if (name != "type" && name != "title" && name != "request_id") result[name] = value;
 }
 
-/// Of one that has a document to say why, or which values there are.
+/// Of one that has a document to say why.
 Json explained(const HttpResponse& response) {
   Json result{{"status", response.status}};
   for_each_field(response, [&result](std::string_view member, std::string_view value) {
@@ -81,7 +90,7 @@ std::string results_json(const std::vector<HttpResponse>& responses) {
   std::string document = "{\"results\":[";
   for (const HttpResponse& response : responses) {
     if (&response != &responses.front()) document += ',';
-    if (response.status == 200 || response.body.empty())
+    if (response.status == 200 || response.status == 300 || response.body.empty())
       put_result(document, response);
     else
       document += explained(response).dump(-1, ' ', false, Json::error_handler_t::replace);

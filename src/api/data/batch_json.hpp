@@ -35,7 +35,7 @@ std::string target_of(const BatchItem& item);
 
 /// {"ops":[{"op","bucket","key"|"key_base64","value"|"value_base64","content_type","context","ttl",
 /// "idempotency_key","meta":{}, and any parameter of a single request, such as "r"}]}. Problems:
-/// bad_body, and batch_too_large (413) for too many operations.
+/// bad_body, and batch_too_large (413) for too many operations, or too many values in one.
 Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body);
 
 /// {"results":[{"status","context"?,"etag"?,"value"|"value_base64"?,...}|{"status","code",...}]}:

@@ -4,7 +4,8 @@
 // directly; for all others, and to say what is wrong, there is a parser, of which the pieces are
 // taken as it meets them.
 #include "api/data/batch_json.hpp"
-#include "api/http/json_parts.hpp"
+#include "api/data/kv_fields.hpp"
+#include "api/http/json_parser.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
@@ -21,6 +22,16 @@
 namespace ouro::api {
 namespace {
 
+/// Room for the most items that the metadata of a value can have.
+constexpr std::size_t operation_values_max = 25'000;
+// An operation stands for a request, so it has the limits of one.
+constexpr std::size_t operation_fields_max = 100;
+constexpr std::size_t operation_target_max = std::size_t{16} << 10;
+
+std::string quoted_start(std::string_view text) {
+  return '"' + std::string(text.substr(0, 80)) + '"';
+}
+
 /// Members that stand for header fields.
 struct Field {
   std::string_view member;
@@ -33,9 +44,7 @@ constexpr std::array header_fields{Field{"content_type", "Content-Type"},
 /// What the members of one operation say.
 class ItemReader {
  public:
-  void fail(std::string detail) {
-    if (!item_.problem) item_.problem = Problem(400, "bad_operation", std::move(detail));
-  }
+  void fail(std::string detail) { fail(Problem(400, "bad_operation", std::move(detail))); }
 
   void read_text(std::string_view name, std::string text) {
     if (name == "op") {
@@ -51,31 +60,57 @@ class ItemReader {
     } else if (name == "value_base64") {
       item_.value = SharedBytes(decoded(name, text));
     } else if (name == "content_type_base64") {
-      item_.fields.emplace_back("Content-Type", decoded(name, text));
+      add_field("Content-Type", decoded(name, text));
     } else if (name == "meta_base64") {
-      item_.fields.emplace_back(raw_meta_field, decoded(name, text));
-      if (!is_well_formed_meta(item_.fields.back().second))
+      std::string meta = decoded(name, text);
+      if (!is_well_formed_meta(meta))
         fail("\"meta_base64\" is not valid metadata: send it as a get returned it");
+      add_field(raw_meta_field, std::move(meta));
     } else {
       read_other(name, std::move(text));
     }
   }
-  void read_meta(const std::string& name, std::string text) {
-    item_.fields.emplace_back("Ouro-Meta-" + name, std::move(text));
+  void read_meta(std::string_view name, std::string_view text) {
+    if (item_.fields.empty() || item_.fields.back().first != meta_items_field)
+      add_field(meta_items_field, {});
+    if (!item_.problem) add_meta(item_.fields.back().second, name, text);
   }
   void read_value(SharedBytes value) { item_.value = std::move(value); }
 
   BatchItem take() {
     if (!named_) fail("an operation must be an object with \"op\", \"bucket\" and \"key\"");
     named_ = false;
+    drop_oversized_name();
     return std::exchange(item_, {});
   }
 
  private:
+  void fail(Problem problem) {
+    if (!item_.problem) item_.problem = std::move(problem);
+  }
+
+  void add_field(std::string_view name, std::string value) {
+    if (item_.fields.size() == operation_fields_max) return fail("the operation repeats a field");
+    item_.fields.emplace_back(name, std::move(value));
+  }
+
+  /// Before the name is percent-encoded and copied into a target.
+  void drop_oversized_name() {
+    kv::KeyName& name = item_.name;
+    if (name.bucket.size() > operation_target_max) name.bucket.resize(operation_target_max);
+    if (name.key.size() <= operation_target_max) return;
+    fail(Problem(414, "key_too_long",
+                 "the key has " + std::to_string(name.key.size()) + " bytes: at most " +
+                     std::to_string(kv::key_size_max) + " are allowed"));
+    name.key = std::string();
+  }
+
   void read_other(std::string_view name, std::string text) {
     const auto field = std::ranges::find(header_fields, name, &Field::member);
     if (field != header_fields.end())
-      item_.fields.emplace_back(field->field, std::move(text));
+      add_field(field->field, std::move(text));
+    else if (item_.query.size() + name.size() + text.size() > operation_target_max)
+      fail(bad_parameter("parameter " + quoted_start(name) + " is unknown or too long"));
     else
       item_.query += (item_.query.empty() ? "?" : "&") + percent_encode(name, false) + "=" +
                      percent_encode(text, false);
@@ -88,7 +123,7 @@ class ItemReader {
     } else if (name == "delete") {
       item_.method = HttpMethod::del;
     } else if (name != "get") {
-      fail("op is \"" + name + "\" and must be put, get or delete");
+      fail("op is " + quoted_start(name) + " and must be put, get or delete");
     }
   }
 
@@ -141,9 +176,10 @@ class PlainBatch {
   }
   bool operation() {
     if (!eat('{')) return false;
+    std::size_t members = 0;
     do {
       const std::optional<std::string_view> name = plain_string();
-      if (!name || !eat(':') || !value(*name)) return false;
+      if (++members > operation_fields_max || !name || !eat(':') || !value(*name)) return false;
     } while (eat(','));
     return eat('}');
   }
@@ -210,7 +246,7 @@ class PlainBatch {
 };
 
 /// Hears what the parser meets, and knows where it stands.
-class BatchReader final : public nlohmann::json_sax<Json> {
+class BatchReader final : public JsonEvents {
  public:
   bool found() const { return found_; }
   bool too_many() const { return items_.size() > kv::batch_operations_max; }
@@ -227,7 +263,7 @@ class BatchReader final : public nlohmann::json_sax<Json> {
   }
   bool string(string_t& text) override {
     if (at_ == At::item) reader_.read_text(name_, std::move(text));
-    if (at_ == At::meta) reader_.read_meta(meta_name_, std::move(text));
+    if (at_ == At::meta) reader_.read_meta(meta_name_, text);
     return at_ == At::item || at_ == At::meta || other();
   }
 
@@ -285,8 +321,8 @@ class BatchReader final : public nlohmann::json_sax<Json> {
 
   /// Something that has no meaning where it stands.
   bool other() {
-    if (at_ == At::item) reader_.fail("\"" + name_ + "\" must be a string or a whole number");
-    if (at_ == At::meta) reader_.fail("metadata \"" + meta_name_ + "\" must be a string");
+    if (at_ == At::item) reader_.fail(quoted_start(name_) + " must be a string or a whole number");
+    if (at_ == At::meta) reader_.fail("metadata " + quoted_start(meta_name_) + " must be a string");
     if (at_ == At::operations) items_.push_back(reader_.take());
     return at_ != At::nowhere && !too_many();
   }
@@ -309,12 +345,13 @@ std::string target_of(const BatchItem& item) {
 Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body) {
   if (auto items = PlainBatch(body).read()) return *std::move(items);
   BatchReader reader;
-  const bool whole = Json::sax_parse(body.view(), &reader);
+  const JsonLimits limits{operation_values_max, true, 413, "batch_too_large"};
+  if (auto problem = parse_json(body.view(), limits, reader)) return *std::move(problem);
   if (reader.too_many())
     return Problem(413, "batch_too_large",
                    "a batch may have at most " + std::to_string(kv::batch_operations_max) +
                        " operations: split it");
-  if (!whole || !reader.found())
+  if (!reader.found())
     return Problem(400, "bad_body",
                    "the body must be {\"ops\":[{\"op\":\"get\",\"bucket\":...,\"key\":...}, ...]}");
   return reader.take();

@@ -4,6 +4,7 @@
 #include "api/data/batch_json.hpp"
 #include "api/data/kv_operation.hpp"
 #include "api/data/kv_terms.hpp"
+#include "api/data/meta_headers.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
@@ -46,7 +47,7 @@ struct Batch {
 
   /// Keeps an answer, or says in its place that there are enough.
   HttpResponse keep(HttpResponse response, const Asked& asked) {
-    const std::size_t size = response.body.size();
+    const std::size_t size = response.body.size() + meta_header_extent(response).size;
     full = full || (answered > 0 && answered + size > batch_answers_max);
     if (full) return problem_response(answers_too_large(), asked);
     answered += size;

@@ -60,7 +60,7 @@ Checked<bool> keep(KvFields& fields, std::string_view name, std::string_view val
 }
 
 std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::string_view value) {
-  std::string key(name.substr(meta_prefix.size()));
+  std::string key(name);
   std::ranges::transform(key, key.begin(), [](char c) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
   });
@@ -72,6 +72,12 @@ std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::s
                    "metadata name \"" + meta_name_in_header(key.substr(0, 80)) +
                        "\" is not a valid header name: use letters, digits and !#$%&'*+-.^_`|~");
   add_meta(fields.meta, key, value);
+  return std::nullopt;
+}
+
+std::optional<Problem> keep_meta_items(KvFields& fields, std::string_view items) {
+  for (const MetaItem& item : read_meta(items))
+    if (auto problem = keep_meta(fields, item.name, item.value)) return problem;
   return std::nullopt;
 }
 
@@ -106,7 +112,8 @@ Checked<KvFields> read_fields(const HttpHead& head) {
     if (name == raw_meta_field) fields.meta += value;
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
         same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
-      problem = keep_meta(fields, name, value);
+      problem = keep_meta(fields, name.substr(meta_prefix.size()), value);
+    if (writes && name == meta_items_field) problem = keep_meta_items(fields, value);
     if (problem) return *std::move(problem);
   }
   fields.idempotency_key = unquoted(fields.idempotency_key);

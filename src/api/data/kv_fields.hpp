@@ -38,6 +38,10 @@ struct KvFields {
   std::string meta;  ///< What Ouro-Meta-* fields say, as value_meta.hpp has it.
 };
 
+/// Names the field in which a batch passes its "meta" items, encoded by add_meta(). They are read
+/// like Ouro-Meta-* headers. No HTTP header can have this name.
+constexpr std::string_view meta_items_field = ":meta-items";
+
 /// Problems: bad_content_type, bad_context, bad_idempotency_key, bad_meta, repeated_field (400).
 Checked<KvFields> read_fields(const HttpHead& head);
 

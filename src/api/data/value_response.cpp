@@ -1,5 +1,6 @@
 #include "api/data/value_response.hpp"
 
+#include "api/data/meta_headers.hpp"
 #include "api/data/preconditions.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/json.hpp"
@@ -125,6 +126,7 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
     response.set("Ouro-Content-Type-Base64", encode_base64(value.content_type, Base64::standard));
   response.set("Content-Type", std::move(value.content_type));
   set_kept_fields(response, value, asked.in_batch);
+  if (!value.meta.empty() && !asked.in_batch) limit_meta_headers(response, fields.prefer);
   serve(response, value, fields, asked);
   return response;
 }

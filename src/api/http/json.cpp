@@ -1,6 +1,7 @@
 #include "api/http/json.hpp"
 
 #include "api/http/json_parts.hpp"
+#include "api/http/meta_json.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
@@ -46,8 +47,7 @@ Json sibling(const kv::FoundValue& value) {
              {"content_type", value.content_type},
              {"last_modified", rfc3339(value.modified)}};
   if (value.expires != 0) entry["expires"] = rfc3339(value.expires);
-  for (const MetaItem& item : read_meta(value.meta))
-    if (item.is_users()) entry["meta"][std::string(item.name)] = item.value;
+  if (Json meta = meta_json(value.meta); !meta.empty()) entry["meta"] = std::move(meta);
   if (!fits_json_object(value.meta))
     entry["meta_base64"] = encode_base64(value.meta, Base64::standard);
   if (!is_utf8(value.content_type)) put_bytes(entry, "content_type", value.content_type);

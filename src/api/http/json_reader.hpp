@@ -3,11 +3,13 @@
 // For the files that read bodies only.
 #pragma once
 
+#include "api/http/json_parser.hpp"
 #include "api/http/problem.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,11 +22,20 @@ namespace ouro::api {
 /// asked for is wrong too: a misspelt one that is ignored could cost data.
 class JsonReader {
  public:
-  explicit JsonReader(std::string_view body);
+  /// Takes one item of the top-level array `list`. A problem ends the parsing.
+  using ItemHandler =
+      std::function<std::optional<Problem>(const std::string& list, nlohmann::json item)>;
+
+  explicit JsonReader(std::string_view body, const JsonLimits& limits = {});
+  /// For large bodies. The items of top-level arrays go to `on_item` as they are parsed, and those
+  /// arrays stay empty. Each item has the default limits.
+  JsonReader(std::string_view body, const ItemHandler& on_item);
   explicit JsonReader(nlohmann::json object);
 
   /// Is there a member of that name? It is known then.
   bool has(const char* name);
+  /// The same, and returns the member. Null if it is absent.
+  const nlohmann::json* find(const char* name);
   /// Accepts the member without reading it, and does not offer it as valid in errors.
   void ignore(const char* name) { ignored_.insert(name); }
   /// Is it that string?
@@ -35,6 +46,7 @@ class JsonReader {
   bool flag(const char* name);  ///< False if it is absent.
   std::uint64_t number(const char* name);
   std::vector<std::string> texts(const char* name);
+  // These two move the member's contents out, so each member can be read once.
   nlohmann::json object(const char* name);
   std::vector<nlohmann::json> objects(const char* name);  ///< None if it is absent.
 
@@ -46,6 +58,7 @@ class JsonReader {
   std::optional<Problem> problem();
 
  private:
+  void parse(std::string_view body, const JsonLimits& limits, const ItemHandler& on_item);
   std::string members() const;
 
   nlohmann::json object_;

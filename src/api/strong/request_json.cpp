@@ -17,26 +17,7 @@ namespace {
 using TxnKind = strong::Operation::Kind;
 using CompareOn = strong::Compare::Target;
 
-/// Bounds the document before it is built: copying it recurses, and a value takes 16 bytes or more.
-std::optional<Problem> problem_with_structure(std::string_view body) {
-  constexpr std::size_t depth_max = 8, values_max = 50'000;
-  std::size_t depth = 0, values = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < body.size(); ++i) {
-    const char c = body[i];
-    if (c == '"') in_string = !in_string;
-    if (in_string) {
-      if (c == '\\') ++i;
-      continue;
-    }
-    if ((c == '{' || c == '[') && ++depth > depth_max)
-      return Problem(400, "bad_body", "the body is nested too deeply");
-    if ((c == '}' || c == ']') && depth > 0) --depth;
-    if (c == ',' && ++values > values_max)
-      return Problem(413, "txn_too_large", "the transaction has too many items: split it");
-  }
-  return std::nullopt;
-}
+constexpr std::size_t txn_values_max = 51'000;
 
 std::optional<std::int64_t> int64_field(const nlohmann::json& object, const char* name) {
   const auto field = object.find(name);
@@ -224,16 +205,10 @@ std::vector<Item> read_txn_list(JsonReader& reader, const char* name,
   return items;
 }
 
-/// Discarded if the body is not JSON, which JsonReader then reports.
-nlohmann::json small_document(std::string_view body) {
-  return nlohmann::json::parse(problem_with_structure(body) ? "" : body, nullptr, false);
-}
-
 }  // namespace
 
 Checked<strong::Txn> parse_txn(std::string_view body) {
-  if (auto problem = problem_with_structure(body)) return *std::move(problem);
-  JsonReader reader(body);
+  JsonReader reader(body, JsonLimits{txn_values_max, false, 413, "txn_too_large"});
   strong::Txn txn;
   if (reader.has("fence")) {
     JsonReader fence(reader.object("fence"));
@@ -251,21 +226,20 @@ Checked<strong::Txn> parse_txn(std::string_view body) {
 }
 
 Checked<std::uint64_t> parse_lease_ttl(std::string_view body) {
-  const nlohmann::json document = small_document(body);
-  JsonReader reader(document);
-  if (!reader.has("ttl") || !document.at("ttl").is_number())
-    reader.fail("\"ttl\" must be a number of seconds");
+  JsonReader reader(body);
+  const nlohmann::json* const given = reader.find("ttl");
+  if (given == nullptr || !given->is_number()) reader.fail("\"ttl\" must be a number of seconds");
   if (auto problem = reader.problem()) return *std::move(problem);
-  const std::int64_t ttl = int64_field(document, "ttl").value_or(0);
-  if (ttl < 1 || static_cast<std::uint64_t>(ttl) > strong::lease_ttl_seconds_max)
+  const std::uint64_t ttl = given->is_number_unsigned() ? given->get<std::uint64_t>() : 0;
+  if (ttl < 1 || ttl > strong::lease_ttl_seconds_max)
     return Problem(400, "bad_ttl",
                    "the ttl of a lease must be a whole number of seconds from 1 to " +
                        std::to_string(strong::lease_ttl_seconds_max));
-  return static_cast<std::uint64_t>(ttl);
+  return ttl;
 }
 
 Checked<strong::Acquire> parse_acquire(std::string_view body) {
-  JsonReader reader(small_document(body));
+  JsonReader reader(body);
   strong::Acquire acquire;
   acquire.lease = revision_or_zero(reader.text("lease"));
   const std::uint64_t wait = reader.has("wait") ? reader.number("wait") : 0;
@@ -278,7 +252,7 @@ Checked<strong::Acquire> parse_acquire(std::string_view body) {
 }
 
 Checked<bool> parse_accept_data_loss(std::string_view body) {
-  JsonReader reader(small_document(body.empty() ? "{}" : body));
+  JsonReader reader(body.empty() ? "{}" : body);
   const bool accepted = reader.flag("accept_data_loss");
   if (auto problem = reader.problem()) return *std::move(problem);
   return accepted;

@@ -2,6 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
+#include "api/http/meta_json.hpp"
 #include "api/http/value_meta.hpp"
 #include "api/strong/strong_call.hpp"
 #include "base/base64.hpp"
@@ -57,13 +58,10 @@ void put_txn_result(std::string& out, const strong::OperationResult& result) {
 
 /// If a value is not UTF-8, "meta_base64" has the metadata in its stored form, as in an export.
 void put_snapshot_meta(std::string& out, std::string_view meta) {
-  Json items = Json::object();
-  bool is_text = true;
-  for (const MetaItem& item : read_meta(meta)) {
-    if (!item.is_users()) continue;
-    is_text = is_text && is_utf8(item.value);
-    items[std::string(item.name)] = item.value;
-  }
+  const Json items = meta_json(meta);
+  const bool is_text = std::ranges::all_of(read_meta(meta), [](const MetaItem& item) {
+    return !item.is_users() || is_utf8(item.value);
+  });
   if (items.empty()) return;
   put_json_name(out, "meta");
   out += items.dump(-1, ' ', false, Json::error_handler_t::replace);

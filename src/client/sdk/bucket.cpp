@@ -31,6 +31,16 @@ Metadata metadata_of(const Response& response) {
   return meta;
 }
 
+/// Reads a value whose metadata does not fit into response headers.
+Outcome<Entry> get_in_batch(Transport& transport, const std::string& bucket, std::string_view key,
+                            const ReadOptions& options) {
+  Operation get = Operation::get(std::string(key));
+  get.options.consistency = options.consistency;
+  Outcome<OperationResult> result = std::move(run_batch(transport, bucket, {get}).front());
+  if (!result) return result.error();
+  return Entry{std::move(result->values), std::move(result->context)};
+}
+
 Outcome<Request> write_request(std::string method, std::string target, const WriteOptions& options,
                                const std::string& fence) {
   if (const Outcome<void> valid = check_ttl(options); !valid) return valid.error();
@@ -94,6 +104,8 @@ Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) con
   Outcome<Response> response = transport_->send(request);
   if (!response) return response.error();
   if (response->status == 300) return decode_siblings(response->body);
+  if (!response->field("Ouro-Missing-Meta").empty())
+    return get_in_batch(*transport_, name_, key, options);
   const auto expires = parse_expiry(std::string(response->field("Ouro-Expires")));
   if (!expires) return expires.error();
   Entry entry{{}, std::string(response->field("Ouro-Context"))};

@@ -1,5 +1,6 @@
 """Paths and JSON shapes of the REST API."""
 import base64
+import io
 from datetime import datetime
 from typing import Any
 from urllib.parse import quote
@@ -39,6 +40,20 @@ def ttl_of(options: WriteOptions) -> int | str | None:
     return "keep" if options.keep_ttl else options.ttl
 
 
+def _meta_of(document: Json) -> dict[str, str]:
+    """Prefers meta_base64, which also has bytes that are not UTF-8: names and values, each after its varint size."""
+    if "meta_base64" not in document:
+        return dict(document.get("meta", {}))
+    stream, texts = io.BytesIO(bytes_of(document, "meta")), []
+    size = shift = 0
+    while byte := stream.read(1):
+        size, shift = size | (byte[0] & 127) << shift, shift + 7
+        if byte[0] < 128:
+            texts.append(to_text(stream.read(size)))
+            size = shift = 0
+    return {name: text for name, text in zip(texts[::2], texts[1::2]) if not name.startswith(":")}
+
+
 def value_of(document: Json) -> Value:
     return Value(bytes_of(document, "value"), to_text(bytes_of(document, "content_type")), document.get("etag", ""),
-                 document.get("meta", {}), time_of(document.get("expires")))
+                 _meta_of(document), time_of(document.get("expires")))

@@ -33,9 +33,11 @@ class Bucket:
     def get(self, key: Data, *, consistency: str = "") -> Entry:
         """A key that does not exist gives an Entry without values."""
         request = Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},
-                          accepted_code="not_found")
+                          {"Prefer": "small-headers"}, accepted_code="not_found")
         response = self._transport.send(request)
         headers = response.headers
+        if "ouro-missing-meta" in headers:
+            return self._get_in_batch(key, consistency)
         context = headers.get("ouro-context", "")
         if response.status == 404:
             return Entry((), context)
@@ -47,6 +49,14 @@ class Bucket:
             expires = time_of(headers.get("ouro-expires"))
         value = Value(response.body, headers.get("content-type", ""), _etag_of(response), meta, expires)
         return Entry((value,), context)
+
+    def _get_in_batch(self, key: Data, consistency: str) -> Entry:
+        """Reads a value with more metadata than http.client accepts in headers."""
+        get = Op("get", to_bytes(key), {"consistency": consistency} if consistency else {})
+        result, = run_batch(self._transport, self.name, [get])
+        if isinstance(result, Error):
+            raise result
+        return Entry(result.values, result.context)
 
     def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions()) -> Written:
         request = self._write_request("PUT", key, options)

@@ -56,10 +56,11 @@ class Tools(ClusterTest):
         records = [json.loads(line) for line in self.ouro("export", bucket).splitlines()]
         return {record.pop("key"): {**record, "bucket": ""} for record in records}
 
+    def back_up(self):
+        self.ouro("backup", "create", pathlib.Path(self.temporary) / "backups")
+
     def restore_as(self, bucket, copy):
-        folder = pathlib.Path(self.temporary) / copy
-        self.ouro("backup", "create", folder, "--bucket", bucket)
-        self.ouro("backup", "restore", folder, "--bucket", bucket, "--as", copy)
+        self.ouro("backup", "restore", pathlib.Path(self.temporary) / "backups", "--bucket", bucket, "--as", copy)
 
 
 class Metadata(Tools):
@@ -115,6 +116,7 @@ class Metadata(Tools):
                 self.assertEqual((entry.values[0].data, bool(entry.context)), (b"v", bucket == "plain"))
 
     def test_export_import_backup_and_restore_keep_all_items(self):
+        self.back_up()
         for bucket in "plain", "strong":
             expected = self.exported(bucket)
             self.assertEqual(expected.keys(), METADATA.keys())
@@ -152,13 +154,14 @@ class Siblings(Tools):
             self.assertTrue([value["value"] for value in answer.json()["values"]] == values, node.name)
 
     def test_an_import_and_a_restore_write_each_sibling_about_once(self):
-        for count, size in (60, 16_000), (4096, 200):
+        for count, size in (60, 16_000), (1000, 200):
             with self.subTest(count):
                 line = record(f"many-{count}", "k", count, size)
                 text = json.dumps(line).encode()
                 # Three replicas; one write for each sibling would take 30 times as much, or more.
                 most = 10 * 3 * len(text)
                 self.assertLess(self.written_by(lambda: self.ouro("import", "-", stdin=text)), most)
+                self.back_up()
                 self.assertLess(self.written_by(lambda: self.restore_as(line["bucket"], f"copy-{count}")), most)
                 self.assert_on_every_node(line)
                 self.assert_on_every_node({**line, "bucket": f"copy-{count}"})

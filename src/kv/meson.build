@@ -78,6 +78,7 @@ kv_units = {
     'coordinator/replica_fetcher.cpp',
     'coordinator/replica_service.cpp',
     'coordinator/replicator.cpp',
+    'coordinator/restored_values.cpp',
     'coordinator/write_dispatcher.cpp',
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',

@@ -1,5 +1,6 @@
 #include "kv/store.hpp"
 
+#include "base/check.hpp"
 #include "kv/model/failure.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -160,6 +161,15 @@ Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
   journey.storage = result.storage;
   count(followed, failure_of(result.outcome));
   co_return std::move(result.outcome);
+}
+
+Task<Outcome<Written>> Store::put_record(Put request) {
+  // An older coordinator would store the record itself as the value.
+  check(with_.metadata.view()->feature_level() >= 3);
+  const Instant deadline = request.deadline;
+  WriteOrder order = order_of(std::move(request));
+  order.is_record = true;
+  return write(std::make_shared<writing::PendingWrite>(std::move(order), deadline, false), nullptr);
 }
 
 Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadline,

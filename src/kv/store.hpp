@@ -40,6 +40,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   Task<Outcome<Written>> remove(Remove request, Journey* journey) override;
   Task<ManyWritten> write_together(std::vector<Write> writes, Instant deadline,
                                    TraceContext trace) override;
+  Task<Outcome<Written>> put_record(Put request) override;
 
   ReplicaService& replica() { return replica_; }
   /// What this node's replicas do for clients of any node. Its owner turns it every second.

@@ -66,6 +66,7 @@ TEST_CASE("a forwarded write has the bytes of its schema") {
     proto.set_last_resort(draw.flag());
     if (draw.flag()) proto.set_restored_expiry(draw.number());
     proto.set_keep_ttl(draw.flag());
+    proto.set_is_record(draw.flag());
     const Result<WriteOrder> order = decode_write(received(MessageKind::write, proto));
     REQUIRE(order);
     CHECK(encode(*order).meta == proto.SerializeAsString());

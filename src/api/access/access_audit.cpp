@@ -12,6 +12,8 @@ std::vector<AccessEntry> stored_entries(const cluster::ChangeAccess& change) {
     if (role) entries.push_back({name, cluster::role_text(name, *role)});
   for (const auto& [name, user] : change.users)
     if (user) entries.push_back({name, cluster::user_text(name, *user)});
+  for (const auto& [key, revocation] : change.revocations)
+    if (revocation) entries.push_back({{}, "certificate key " + key + " was revoked"});
   return entries;
 }
 

@@ -25,7 +25,7 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         durability = proto::number(24), sloppy = proto::number(25),
                         ttl_seconds = proto::number(26), idempotency_key = proto::bytes(27),
                         meta = proto::bytes(28), last_resort = proto::number(29),
-                        restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31);
+                        restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31), is_record = proto::number(32);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -157,6 +157,7 @@ void take_term(const proto::Field& field, WriteOrder& order) {
   if (field.tag == write_tag::idempotency_key) terms.idempotency_key = field.text;
   if (field.tag == write_tag::restored_expiry) terms.restored_expiry = field.value;
   if (field.tag == write_tag::keep_ttl) terms.keep_ttl = field.value != 0;
+  if (field.tag == write_tag::is_record) order.is_record = field.value != 0;
 }
 
 Status read_names(std::string_view bytes, std::vector<Dot>& dots) {
@@ -196,7 +197,7 @@ Message encode(const WriteOrder& order) {
   const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
                                 order.content_type.size() + context.size() +
                                 terms.idempotency_key.size() + order.meta.size();
-  Message message = pack(MessageKind::write, 17, text_size, [&](proto::FieldWriter& out) {
+  Message message = pack(MessageKind::write, 18, text_size, [&](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(write_tag::bucket, order.name.bucket);
     out.put(write_tag::key, order.name.key);
@@ -215,6 +216,7 @@ Message encode(const WriteOrder& order) {
     out.put(write_tag::last_resort, order.last_resort);
     if (terms.restored_expiry) out.put_present(write_tag::restored_expiry, *terms.restored_expiry);
     out.put(write_tag::keep_ttl, terms.keep_ttl);
+    out.put(write_tag::is_record, order.is_record);
   });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;

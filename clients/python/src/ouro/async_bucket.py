@@ -27,9 +27,11 @@ class AsyncBucket:
 
     async def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
         request = Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},
-                          accepted_code="not_found", timeout=timeout)
+                          {"Prefer": "small-headers"}, accepted_code="not_found", timeout=timeout)
         response = await self._transport.send(request)
         headers = response.headers
+        if "ouro-missing-meta" in headers:
+            return await self._get_in_batch(key, consistency, timeout)
         context = headers.get("ouro-context", "")
         if response.status == 404:
             return Entry((), context)
@@ -41,6 +43,14 @@ class AsyncBucket:
             expires = time_of(headers.get("ouro-expires"))
         value = Value(response.body, headers.get("content-type", ""), _etag_of(response), meta, expires)
         return Entry((value,), context)
+
+    async def _get_in_batch(self, key: Data, consistency: str, timeout: float | None) -> Entry:
+        """Reads a value with more metadata than fits in the headers of a response."""
+        get = Op("get", to_bytes(key), {"consistency": consistency} if consistency else {})
+        result, = await run_batch(self._transport, self.name, [get], timeout)
+        if isinstance(result, Error):
+            raise result
+        return Entry(result.values, result.context)
 
     async def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions(), *,
                   timeout: float | None = None) -> Written:

@@ -17,6 +17,7 @@
 #include "engine/db/snapshot_list.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/memtable/memtable.hpp"
+#include "engine/reserve.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/version/current_state.hpp"
 #include "engine/version/manifest.hpp"
@@ -86,6 +87,11 @@ class DbImpl final : public Db, public Maintenance {
   Result<Damage> assess(std::uint64_t number) override;
   Status quarantine(const Damage& damage, bool expire_snapshots) override;
 
+  /// Which puts may be written to the disk reserve.
+  enum class ReserveAccess : std::uint8_t { by_policy, all };
+  Status enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access);
+  Reserve reserve() const;
+
  private:
   /// A group and what came of it.
   struct Written {
@@ -138,7 +144,7 @@ class DbImpl final : public Db, public Maintenance {
   void remove_leftovers(const std::vector<std::string>& present);
 
   // Writing (db_write.cpp); those with "locked" hold the write lock.
-  Status admit(const Batch& batch);
+  Status admit(const Batch& batch, ReserveAccess access);
   void schedule_commit();
   void commit_job();
   bool write_next_locked(std::vector<Written>& written);
@@ -171,8 +177,9 @@ class DbImpl final : public Db, public Maintenance {
   std::uint64_t reserve_bytes() const;
   void look_for_space();
   Error disk_full_error() const;
-  Status check_space(const Batch& batch);
-  bool may_use_reserve(const Batch& batch) const;
+  Status check_space(const Batch& batch, ReserveAccess access);
+  bool may_use_reserve(const Batch& batch, ReserveAccess access) const;
+  std::uint64_t log_preallocation_max() const;
   TableId caller_id(TableId on_disk) const;
   /// Returns the bytes freed.
   Result<std::uint64_t> rewrite_without_garbage(std::uint64_t number);

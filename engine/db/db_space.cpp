@@ -13,8 +13,32 @@ namespace {
 
 /// Deletes leave this fraction of the reserve to the metadata database and to flushes.
 constexpr std::uint64_t reserve_floor_divisor = 4;
+/// The log is extended by at most this fraction of a memtable at a time.
+constexpr std::uint64_t preallocation_divisor = 8;
 
 }  // namespace
+
+Reserve reserve_of(const Db& db) {
+  const auto* const impl = dynamic_cast<const DbImpl*>(&db);
+  return impl != nullptr ? impl->reserve() : Reserve();
+}
+
+Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done) {
+  auto* const impl = dynamic_cast<DbImpl*>(&db);
+  if (impl == nullptr) return db.commit(std::move(batch), durability, std::move(done));
+  return impl->enqueue(std::move(batch), durability, std::move(done), DbImpl::ReserveAccess::all);
+}
+
+Reserve DbImpl::reserve() const {
+  return {reserve_bytes(), disk_full_.load(std::memory_order_relaxed)};
+}
+
+// Preallocated space is no longer free. Taken from the reserve, it would leave no room for the
+// flush that lets the log be deleted.
+std::uint64_t DbImpl::log_preallocation_max() const {
+  if (disk_full_.load(std::memory_order_relaxed)) return 0;
+  return options_.memtable_bytes / preallocation_divisor;
+}
 
 // Room for one flush and for rewriting any one table file. Merged runs of level 0 may be large.
 std::uint64_t DbImpl::reserve_bytes() const {
@@ -41,18 +65,19 @@ Error DbImpl::disk_full_error() const {
 
 // Free space is measured again once the admitted batches have used up what was last seen, so a
 // burst cannot overrun the reserve from the commit queue.
-Status DbImpl::check_space(const Batch& batch) {
+Status DbImpl::check_space(const Batch& batch, ReserveAccess access) {
   const auto size = static_cast<std::int64_t>(batch.size());
   if (headroom_.fetch_sub(size, std::memory_order_relaxed) <= size) look_for_space();
-  if (!disk_full_.load(std::memory_order_relaxed) || may_use_reserve(batch)) return {};
+  if (!disk_full_.load(std::memory_order_relaxed) || may_use_reserve(batch, access)) return {};
   Error full = disk_full_error();
   full.message += "; nothing was written, and writes resume when space is freed";
   return full;
 }
 
-bool DbImpl::may_use_reserve(const Batch& batch) const {
+bool DbImpl::may_use_reserve(const Batch& batch, ReserveAccess access) const {
   if (!managed_.load()) return false;
   if (usable_bytes_.load() < reserve_bytes() / reserve_floor_divisor + batch.size()) return false;
+  if (access == ReserveAccess::all) return true;
   std::string encoded;
   batch.encode(encoded, disk_ids_);
   LogFrame frame;

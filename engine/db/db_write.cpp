@@ -28,10 +28,10 @@ Error indeterminate(const Error& error) {
 
 }  // namespace
 
-Status DbImpl::admit(const Batch& batch) {
+Status DbImpl::admit(const Batch& batch, ReserveAccess access) {
   if (Status valid = batch.check(disk_ids_.size()); !valid) return valid;
   if (blocked()) return closed();
-  if (Status room = check_space(batch); !room) return room;
+  if (Status room = check_space(batch, access); !room) return room;
   const bool memtables_full =
       waiting_memtables_.load(std::memory_order_relaxed) >= options_.memtables_max;
   // On a full disk only deletes get this far, and level 0 may need their space to be merged.
@@ -48,7 +48,11 @@ Status DbImpl::admit(const Batch& batch) {
 }
 
 Status DbImpl::commit(Batch batch, Durability durability, CommitDone done) {
-  if (Status admitted = admit(batch); !admitted) return admitted;
+  return enqueue(std::move(batch), durability, std::move(done), ReserveAccess::by_policy);
+}
+
+Status DbImpl::enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access) {
+  if (Status admitted = admit(batch, access); !admitted) return admitted;
   Commit commit;
   commit.batch = std::move(batch);
   commit.durability = durability;
@@ -102,7 +106,7 @@ Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability) {
   Commit own;
   own.batch = std::move(batch);
   own.durability = durability;
-  if (Status room = check_space(own.batch); !room) return room.error();
+  if (Status room = check_space(own.batch, ReserveAccess::by_policy); !room) return room.error();
   const std::lock_guard lock(write_mutex_);
   // Whoever may wait makes room instead of being refused.
   while (!failed() && waiting_memtables_.load() >= options_.memtables_max)
@@ -188,6 +192,7 @@ Status DbImpl::append_locked(const LogFrame& changes, bool sync) {
   }
   const std::uint64_t begin = log_->end();
   FramePacker* const packer = packing_pays(sync) ? packer_.get() : nullptr;
+  log_->limit_preallocation(log_preallocation_max());
   if (Status appended = log_->append(frame_, changes, packer); !appended)
     return log_failed(appended.error());
   log_bytes_.add(log_->end() - begin);

@@ -22,7 +22,7 @@ void LogWriter::reserve(std::uint64_t end) {
   constexpr std::uint64_t least = 64 * 1024;
   constexpr std::uint64_t most = 8 * 1024 * 1024;
   if (end <= reserved_) return;
-  reserved_ = end + std::clamp(end, least, most);
+  reserved_ = end + std::clamp(std::min(end, preallocation_max_), least, most);
   file_->reserve(reserved_);
 }
 

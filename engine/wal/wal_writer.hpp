@@ -27,6 +27,10 @@ class LogWriter {
   /// damage to what was synced last is not taken for a torn tail. It need not be durable itself.
   Status tell_synced();
 
+  /// From now on, disk space is allocated at most so far ahead of the frames, or 64 KiB if that is
+  /// more.
+  void limit_preallocation(std::uint64_t bytes) noexcept { preallocation_max_ = bytes; }
+
   /// Makes all appended frames durable. After an error nothing is known of those that were not yet,
   /// and a later success proves nothing.
   Status sync();
@@ -50,6 +54,7 @@ class LogWriter {
   std::string path_;
   LogHeader header_;
   std::uint64_t reserved_ = 0;
+  std::uint64_t preallocation_max_ = UINT64_MAX;
   std::uint64_t end_ = log_header_size;
   std::uint64_t content_end_ = log_header_size;  // without the pads at the end
   std::uint64_t synced_ = log_header_size;

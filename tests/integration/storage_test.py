@@ -1,4 +1,5 @@
 """A real node frees space on demand, and outlives a shortage of file descriptors."""
+import contextlib
 import json
 import os
 import pathlib
@@ -35,6 +36,14 @@ class StorageTest(unittest.TestCase):
         self.assertNotEqual(run_ouro("node", "compact", "n9", "--node", url).returncode, 0)
         self.assertEqual(self.node.ask("POST", "/v1/compact").status, 200)
         self.assertEqual(self.node.ask("GET", "/v1/compaction").status, 200)
+
+    def test_the_log_allocates_only_a_fraction_of_the_reserve_ahead(self):
+        for number in range(25):
+            self.assertEqual(self.node.put(number, os.urandom(100_000)).status, 201)
+            for log in self.server.directory.glob("data/*.wal"):
+                with contextlib.suppress(FileNotFoundError):
+                    status = log.stat()
+                    self.assertLess(status.st_blocks * 512 - status.st_size, 400_000)
 
     def test_writes_resume_when_file_descriptors_are_available_again(self):
         self.assertEqual(self.node.put("first", "v").status, 201)

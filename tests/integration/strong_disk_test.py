@@ -82,7 +82,7 @@ class StrongDiskTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assert_readable(server.node)
 
-    def start_on_small_disk(self):
+    def start_on_small_disk(self, *flags):
         """A node whose directory is on a tmpfs of its own, and the path of that file system from here."""
         disk = self.root / "disk"
         disk.mkdir()
@@ -93,8 +93,7 @@ class StrongDiskTest(unittest.TestCase):
         self.addCleanup(server.stop)
         with open(server.log, "ab") as log:
             server.process = subprocess.Popen(
-                [*IN_NAMESPACE, *mount, cluster.OURO, *server.arguments, "--memtable-mib", "16"],
-                stdout=log, stderr=log)
+                [*IN_NAMESPACE, *mount, cluster.OURO, *server.arguments, *flags], stdout=log, stderr=log)
         wait_until(server.is_ready, cluster.START_SECONDS, "the node serves")
         return server, pathlib.Path(f"/proc/{server.process.pid}/root{disk}")
 
@@ -110,7 +109,7 @@ class StrongDiskTest(unittest.TestCase):
         wait_until(is_full, 60, "writes are rejected and /readyz fails")
 
     def test_writes_stop_on_a_full_disk_and_resume_when_there_is_room(self):
-        server, disk = self.start_on_small_disk()
+        server, disk = self.start_on_small_disk("--memtable-mib", "16")
         node = server.node
         self.fill(node)
         for left in RESERVE // 2, 0:
@@ -122,7 +121,7 @@ class StrongDiskTest(unittest.TestCase):
                 self.assert_readable(node)
 
     def test_deletes_and_a_drop_succeed_on_a_nearly_full_disk(self):
-        server, disk = self.start_on_small_disk()
+        server, disk = self.start_on_small_disk("--memtable-mib", "16")
         node = server.node
         self.fill(node)
 
@@ -136,6 +135,26 @@ class StrongDiskTest(unittest.TestCase):
         self.fill_disk(server, disk, RESERVE * 3 // 4)
         change_long_keys("delete")  # more than a follower may take from the reserve
         self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
+
+    def test_a_full_replica_with_a_small_memtable_is_discarded_and_fetched_again(self):
+        others = [cluster.Process(name, self.root / name) for name in ("n2", "n3")]
+        for other in others:
+            self.addCleanup(other.stop)
+        others[0].start()
+        others[1].start("--join", others[0].peer)
+        server, disk = self.start_on_small_disk("--memtable-mib", "2", "--join", others[0].peer)
+        node = others[0].node
+        cluster.commit_staged(node)
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":1}').status, 201)
+        with open(disk / "filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (17 << 20))
+        for key in range(250):
+            wait_until(lambda: node.put(key, os.urandom(100_000), bucket="s").status < 300, 60, "a write")
+        wait_until(lambda: not server.is_ready(), 60, "the disk is full")
+        for key in range(2, 250):
+            wait_until(lambda: node.delete(key, "s").status in (204, 404), 60, "a delete")
+        wait_until(lambda: server.is_ready() and not node.ask("GET", "/v1/shards/s").json()["shards"][0]["lagging"],
+                   120, "the replica has caught up")
 
 
 if __name__ == "__main__":

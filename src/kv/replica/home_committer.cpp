@@ -1,7 +1,9 @@
 #include "kv/replica/home_committer.hpp"
 
 #include "base/coding.hpp"
+#include "engine/reserve.hpp"
 #include "kv/flow/committed.hpp"
+#include "kv/model/shrinking.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
@@ -45,6 +47,13 @@ void fall_back(HomeState::ArcState& arc) {
   arc.synced = false;
 }
 
+bool all_may_use_reserve(const HomeState::Changes& changes) {
+  return std::ranges::all_of(changes.all(), [](const HomeState::Changed& change) {
+    return may_use_disk_reserve(change.key->second.object, change.draft.object,
+                                change.draft.learned);
+  });
+}
+
 }  // namespace
 
 /// A batch between submit() and the engine's acknowledgment.
@@ -59,16 +68,25 @@ Status HomeCommitter::submit(Changes changes, engine::Durability durability,
                              const asio::any_io_executor& executor,
                              UniqueFunction<void(Status)> done) {
   engine::Batch batch = batch_of(changes);
-  const Stamp reserve = reserve_stamps(batch);
+  Stamp reserve = reserve_stamps(batch);
   const auto commit =
       std::make_shared<Commit>(Commit{std::move(changes), durability, std::move(done)});
   // Runs on the commit lane. The reference is moved on, so that the home loop releases the last.
-  auto acknowledged = [this, executor, held = commit](Result<engine::Sequence> result) mutable {
-    post_to(executor, [this, own = std::move(held), outcome = std::move(result)] {
-      acknowledge(*own, outcome);
-    });
+  const auto acknowledgment = [&] {
+    return [this, executor, held = commit](Result<engine::Sequence> result) mutable {
+      post_to(executor, [this, own = std::move(held), outcome = std::move(result)] {
+        acknowledge(*own, outcome);
+      });
+    };
   };
-  Status queued = parts_.db.commit(std::move(batch), durability, std::move(acknowledged));
+  Status queued = parts_.db.commit(std::move(batch), durability, acknowledgment());
+  // Encoded twice, so that a write to a disk with room pays nothing for this decision.
+  if (!queued && queued.error().code == ErrorCode::no_space &&
+      all_may_use_reserve(commit->changes)) {
+    engine::Batch again = batch_of(commit->changes);
+    reserve = reserve_stamps(again);
+    queued = engine::commit_from_reserve(parts_.db, std::move(again), durability, acknowledgment());
+  }
   if (!queued) {
     if (parts_.statistics != nullptr) count_refusal(*parts_.statistics, queued.error());
     commit->changes.return_dots();

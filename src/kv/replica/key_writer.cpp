@@ -1,6 +1,7 @@
 #include "kv/replica/key_writer.hpp"
 
 #include "base/check.hpp"
+#include "engine/reserve.hpp"
 #include "kv/model/shown.hpp"
 #include "runtime/reply.hpp"
 
@@ -243,10 +244,12 @@ Task<void> KeyWriter::process(Group& group) {
 
 /// Queues the members from `begin` to `end`, in as few batches as possible.
 void KeyWriter::advance(const Run& run, std::size_t begin, std::size_t end) {
+  // A full disk rejects a batch as a whole, so a delete must not share one with a put.
+  const bool singly = end - begin > 1 && engine::reserve_of(parts_.db).in_use;
   while (begin < end) {
     const std::uint64_t partings = state_.partings;
     const unsigned bits = state_.bits;
-    const Cut cut = admit(run.group, begin, end);
+    const Cut cut = admit(run.group, begin, singly ? begin + 1 : end);
     // Admitting one member has cut or parted arcs, which may include those of earlier members.
     if (state_.partings != partings || state_.bits != bits) continue;
     if (commit(run, begin, cut, end) && cut.full) return;

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "engine/maintenance.hpp"
+#include "engine/reserve.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -25,8 +26,10 @@ constexpr std::size_t bundle_heads_max = 4096;
 constexpr std::size_t log_share_min = std::size_t{16} << 10;
 constexpr std::size_t log_share_max = std::size_t{16} << 20;
 /// How much of the engine's reserve a loop may use for the entries of shards that admit new
-/// values.
+/// values. Of a small reserve it gets a fraction, which leaves room for a flush.
 constexpr std::size_t reserve_bytes_max = std::size_t{2} << 20;
+constexpr std::size_t reserve_bytes_min = std::size_t{256} << 10;
+constexpr std::size_t reserve_divisor = 16;
 constexpr std::size_t bytes_per_space_check = std::size_t{1} << 20;
 constexpr unsigned pressure_to_reject = 900;
 
@@ -213,18 +216,28 @@ void Host::turn() {
 void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   engine::Batch batch;
   Writes writes;
-  bool must_sync = false;
+  const engine::Reserve reserve = engine::reserve_of(context_.db());
+  const bool full = reserve.in_use || context_.is_full();
+  const std::size_t allowance = std::clamp<std::size_t>(reserve.bytes / reserve_divisor,
+                                                        reserve_bytes_min, reserve_bytes_max);
+  bool must_sync = false, any_limited = false;
   for (const auto& replica : replicas) {
-    if (reserve_used_ >= reserve_bytes_max && !stores_no_new_values(context_, *replica)) continue;
+    const bool limited = full && !stores_no_new_values(context_, *replica);
+    if (limited && reserve_used_ >= allowance) continue;
     const bool ran = !replica->is_stopped();
     std::optional<Replica::Write> write = replica->stage(batch);
     if (ran && replica->is_stopped()) return;  // it has left a part of an entry in the batch
     if (!write) continue;
     must_sync = must_sync || write->must_sync;
+    any_limited = any_limited || limited;
     writes.emplace_back(replica, std::move(*write));
   }
   if (writes.empty()) return;
   const std::size_t bytes = batch.size();
+  if (any_limited && reserve_used_ + bytes > allowance) {
+    reserve_used_ = allowance;  // the next tick leaves these replicas out
+    return;
+  }
   auto done = [this, executor = loop().executor()](const Result<engine::Sequence>& written) {
     const Status outcome = written ? Status() : Status(written.error());
     post_to(executor, [this, outcome] { finish_write(outcome); });
@@ -232,7 +245,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   const auto durability = must_sync ? engine::Durability::disk : engine::Durability::os;
   const Status queued = context_.db().commit(std::move(batch), durability, std::move(done));
   if (queued) {
-    if (context_.is_full()) reserve_used_ += bytes;
+    if (full) reserve_used_ += bytes;
     unmeasured_bytes_ += bytes;
     for (const auto& [replica, write] : writes) replica->queued(write);
     writes_.push_back(std::move(writes));

@@ -1,0 +1,24 @@
+// The disk reserve of a managed database (maintenance.hpp), for writers that know which of their
+// batches free space. Thread-safe. A database that is not from Db::open() has no reserve.
+#pragma once
+
+#include "base/result.hpp"
+#include "engine/db.hpp"
+
+#include <cstdint>
+
+namespace ouro::engine {
+
+struct Reserve {
+  std::uint64_t bytes = 0;
+  bool in_use = false;  ///< Less than `bytes` was free at the last measurement.
+};
+
+/// Does no I/O and takes no lock.
+Reserve reserve_of(const Db& db);
+
+/// Like Db::commit(), but the batch may use the reserve whatever MaintenancePolicy says of its
+/// puts. The last quarter of the reserve stays closed.
+Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done);
+
+}  // namespace ouro::engine

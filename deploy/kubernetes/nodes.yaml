@@ -8,8 +8,9 @@ spec:
   replicas: 3
   # No initial member is ready until all of them run.
   podManagementPolicy: Parallel
-  # Lets a restarted node catch up before an update restarts the next.
-  minReadySeconds: 30
+  # With Parallel, a rolling update can stop a pod while another is down (kubernetes#96218), and
+  # older versions ignore minReadySeconds (kubernetes#119234). update.sh replaces the pods instead.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels:
       app.kubernetes.io/name: ouro
@@ -75,7 +76,7 @@ spec:
           ports:
             - {name: https, containerPort: 7070}
             - {name: peer, containerPort: 7170}
-          # The client port is closed while a node recovers or waits for other initial members.
+          # The client port is closed while a node replays its log or waits for other initial members.
           startupProbe:
             httpGet: {path: /startupz, port: https, scheme: HTTPS}
             periodSeconds: 5

@@ -100,6 +100,10 @@ class Manifests(unittest.TestCase):
         self.assertEqual((nodes["podManagementPolicy"], peers["clusterIP"], peers["publishNotReadyAddresses"]),
                          ("Parallel", "None", True))
 
+    def test_only_the_update_script_replaces_pods_and_within_the_disruption_budget(self):
+        self.assertEqual(manifests()["StatefulSet", "ouro"]["spec"]["updateStrategy"], {"type": "OnDelete"})
+        self.assertEqual(manifests()["PodDisruptionBudget", "ouro"]["spec"]["maxUnavailable"], 1)
+
     def test_selectors_match_the_nodes_and_not_the_backup_job(self):
         labels = manifests()["StatefulSet", "ouro"]["spec"]["template"]["metadata"]["labels"]
         job = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["metadata"]["labels"]
@@ -234,7 +238,7 @@ class Pods(unittest.TestCase):
                   " --bucket cities --as restored")
         self.assertEqual(self.ouro("get restored faro").strip(), "PT")
 
-        for batch in ([2], [1], [0], ordinals):  # a rolling update, then the loss of all pods at once
+        for batch in ([2], [1], [0], ordinals):  # as update.sh does, then the loss of all pods at once
             for ordinal in batch:
                 self.stop(ordinal)
             for ordinal in batch:

@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# Applies the manifests, then replaces the outdated pods one at a time.
+#
+#   deploy/kubernetes/update.sh [KUSTOMIZATION_DIRECTORY [NAMESPACE]]
+#
+# A pod is replaced only when all others have been ready for 30 seconds, and through the Eviction
+# API, so that the disruption budget also holds against a concurrent drain. It is safe to interrupt
+# the script and run it again.
+set -euo pipefail
+
+manifests=${1:-$(dirname "$0")}
+namespace=${2:-ouro}
+poll_seconds=5
+stable_polls=6
+
+kube() { kubectl --namespace "$namespace" "$@"; }
+
+# Sets `unready` and `outdated` to lists of pod names, the highest-numbered first.
+survey() {
+  local set pods generation observed replicas wanted ordinal name revision ready deleted
+  local -A revisions=() readiness=()
+  set=$(kube get statefulset ouro -o \
+    'jsonpath={.metadata.generation},{.status.observedGeneration},{.spec.replicas},{.status.updateRevision}')
+  IFS=, read -r generation observed replicas wanted <<<"$set"
+  pods=$(kube get pods --selector app.kubernetes.io/name=ouro -o \
+    'jsonpath={range .items[*]}{.metadata.name},{.metadata.labels.controller-revision-hash},{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\n"}{end}')
+  while IFS=, read -r name revision ready deleted; do
+    [[ -n $name && -z $deleted ]] || continue
+    revisions[$name]=$revision
+    readiness[$name]=$ready
+  done <<<"$pods"
+  unready=() outdated=()
+  if [[ $observed != "$generation" ]]; then
+    unready=(statefulset/ouro)
+    return
+  fi
+  for ((ordinal = replicas - 1; ordinal >= 0; ordinal--)); do
+    name=ouro-$ordinal
+    [[ ${readiness[$name]:-} == True ]] || unready+=("$name")
+    [[ ${revisions[$name]:-$wanted} == "$wanted" ]] || outdated+=("$name")
+  done
+}
+
+# Prints an outdated pod without which all others are ready, if there is one.
+replaceable_pod() {
+  local name
+  for name in "${outdated[@]}"; do
+    if [[ ${#unready[@]} -eq 0 || ${unready[*]} == "$name" ]]; then
+      echo "$name"
+      return
+    fi
+  done
+}
+
+evict() {
+  local output
+  echo "replacing $1"
+  output=$(kube create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - 2>&1 \
+    <<<"{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"$1\"}}") && return
+  echo "$output" >&2
+  # The budget allows no disruption now, so the loop tries again.
+  [[ $output == *TooManyRequests* ]]
+}
+
+# `kubectl apply` cannot remove the rollingUpdate that Kubernetes adds to older manifests.
+kube patch statefulset ouro --patch '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
+kube apply --kustomize "$manifests"
+
+candidate="" polls=0 reported=""
+while true; do
+  survey
+  ((${#unready[@]} + ${#outdated[@]} > 0)) || break
+  pod=$(replaceable_pod)
+  [[ $pod == "$candidate" ]] || { candidate=$pod polls=0; }
+  if [[ -z $pod ]]; then
+    [[ $reported == "${unready[*]}" ]] || echo "waiting until ready: ${unready[*]}"
+    reported=${unready[*]}
+  elif ((polls++ == stable_polls)); then
+    evict "$pod"
+    candidate=""
+  fi
+  sleep "$poll_seconds"
+done
+echo "all pods are up to date and ready"

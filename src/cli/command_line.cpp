@@ -345,6 +345,7 @@ void Parser::add_stages(CLI::App& parent) {
   lost.add_option("NODE", cluster.names, "Node names")->required();
   lost.add_flag("--accept-data-loss", cluster.accept_data_loss,
                 "Proceed even if acknowledged writes may exist only on these nodes");
+  lost.add_flag("--yes", cluster.yes, "Do not prompt for confirmation");
 }
 
 CLI::App& Parser::add_operation(CLI::App& parent, const std::string& word, const std::string& help,

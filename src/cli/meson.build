@@ -22,6 +22,7 @@ cli_units = {
     'service_manager.cpp',
     'settings.cpp',
     'span_export.cpp',
+    'startup_server.cpp',
     'suggest.cpp',
     'tar.cpp',
     'terminal_text.cpp',
@@ -31,6 +32,7 @@ cli_units = {
     # Apart from their folder, where a file-local name clashes.
     'commands/buckets.cpp',
     'commands/cluster_commands.cpp',
+    'commands/cluster_lost.cpp',
     'commands/cluster_report.cpp',
     'commands/engine_commands.cpp',
   ),

@@ -15,6 +15,7 @@
 #include "cli/service_manager.hpp"
 #include "cli/settings.hpp"
 #include "cli/span_export.hpp"
+#include "cli/startup_server.hpp"
 #include "cli/tls/security_directory.hpp"
 #include "cli/tls/tls_service.hpp"
 #include "cli/tls/tls_settings.hpp"
@@ -36,6 +37,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -125,7 +127,8 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager,
+      StartupServer& startup)
       : command_(command),
         config_(std::move(config)),
         world_(world),
@@ -134,6 +137,7 @@ class Run {
         budget_(budget),
         tls_(tls),
         manager_(manager),
+        startup_(startup),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -143,12 +147,18 @@ class Run {
     nursery_.spawn(reload_unasked());
   }
 
-  /// What is under way is still answered.
-  void leave_cluster(const std::string& why) {
+  /// The node has left its cluster (code closed) or its storage has failed. What is under way is
+  /// still answered.
+  void must_end(const Error& why) {
     if (ending_) return;
-    spdlog::info("msg=\"node shutting down\" why=\"{}\"", why);
-    print_now(why);
+    if (why.code != ErrorCode::closed && !opening_) return fail_to_start(why);
     ending_ = true;
+    if (why.code == ErrorCode::closed)
+      print_now(why.message);
+    else
+      outcome_ = why;
+    spdlog::log(outcome_ ? spdlog::level::info : spdlog::level::err,
+                "msg=\"node shutting down\" why={:?}", why.message);
     nursery_.spawn(drain());
   }
 
@@ -172,6 +182,7 @@ class Run {
     co_return reload_json(outcome);
   }
 
+  const Status& outcome() const { return outcome_; }
   bool drained() const { return drained_; }
   /// After the loops have stopped: whether a request outlived the drain.
   bool abandons_requests() const {
@@ -180,6 +191,10 @@ class Run {
 
  private:
   Task<void> reload_unasked() { static_cast<void>(co_await reload()); }
+
+  void fail_to_start(const Error& why) {
+    if (!startup_.report_failure(why)) leave(why);
+  }
 
   /// Puts to work what the configuration says now.
   Task<void> apply() {
@@ -196,6 +211,7 @@ class Run {
   /// Asked to: in order, and the second time at once.
   void end(int signal) {
     spdlog::info("msg=\"node shutting down\" signal={}", signal);
+    if (!startup_.failure()) leave(startup_.failure());
     if (std::exchange(asked_, true)) return world_.stop();
     if (std::exchange(ending_, true)) return;
     nursery_.spawn(drain());
@@ -204,8 +220,9 @@ class Run {
   Task<void> come_up() {
     announce_start();
     const Status ready = co_await node_.ready();
+    if (!ready && !ending_) co_return fail_to_start(ready.error());
+    co_await startup_.close();
     if (!ending_) {
-      if (!ready) leave(ready);
       opening_ = true;
       co_await apply();
       const Status listening = co_await listen();
@@ -354,6 +371,8 @@ class Run {
   ProcessBudget& budget_;
   const TlsService& tls_;
   ServiceManager& manager_;
+  StartupServer& startup_;
+  Status outcome_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -363,14 +382,23 @@ class Run {
   Nursery nursery_;
 };
 
+bool allows_drain(const Error& why) {
+  return why.code == ErrorCode::closed || why.code == ErrorCode::io || is_disk_error(why);
+}
+
+Result<std::unique_ptr<node::Node>> open_node(net::IoWorld& world, node::NodeConfig told,
+                                              std::function<void(Error)> must_end) {
+  const Result<std::vector<std::string>> warnings = restrict_data_directory(told.directory);
+  if (!warnings) return warnings.error();
+  for (const std::string& warning : *warnings)
+    spdlog::warn("msg=\"the data directory is not private\" why={:?}", warning);
+  return node::Node::open(world, std::move(told), std::move(must_end));
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
-  const Result<std::vector<std::string>> warnings = restrict_data_directory(config.data_dir);
-  if (!warnings) return warnings.error();
-  for (const std::string& warning : *warnings)
-    spdlog::warn("msg=\"the data directory is not private\" why={:?}", warning);
   net::IoWorldOptions options;
   options.loops = budget.loops();
   options.peers.queued_bytes_max = budget.memory().peer_queue;
@@ -379,13 +407,16 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   options.peer_port = config.node().peer_port;
   net::IoWorld world(options);
   SpanExport spans;
+  StartupServer startup(world.loop(0), config, (*tls)->http(), manager);
   Run* running = nullptr;
   const auto must_end = [&running, &world](Error why) {
-    if (why.code != ErrorCode::closed || running == nullptr) leave(std::move(why));
-    post_to(world.loop(0).executor(),
-            [&running, why = std::move(why.message)] { running->leave_cluster(why); });
+    if (!allows_drain(why) || running == nullptr) leave(why);
+    post_to(world.loop(0).executor(), [&running, why = std::move(why)] { running->must_end(why); });
   };
   node::NodeConfig told = node_config(config);
+  told.refilling = [&startup, &world](double remaining) {
+    post_to(world.loop(0).executor(), [&startup, remaining] { startup.report_refill(remaining); });
+  };
   told.spans = &spans;
   told.machine_boot = net::monotonic_clock_id();
   told.resolve = [&world](std::string host, Instant deadline) {
@@ -402,24 +433,27 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
     return found;
   };
   told.reload = [&running] { return running->reload(); };
-  Result<std::unique_ptr<node::Node>> node = node::Node::open(world, std::move(told), must_end);
+  Result<std::unique_ptr<node::Node>> node = open_node(world, std::move(told), must_end);
+  if (!node && startup.report_failure(node.error())) run_until_signal(world);
   if (!node) return node.error();
   (*node)->start();
   bool abandoned = false;
+  Status outcome;
   {
-    Run run(command, config, world, **node, spans, budget, **tls, manager);
+    Run run(command, config, world, **node, spans, budget, **tls, manager, startup);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     manager.storage_opened();
     run.begin();
     world.run();
-    if (!run.drained()) leave({});
+    outcome = run.outcome();
+    if (!run.drained()) leave(outcome);
     abandoned = run.abandons_requests();
   }
   node->reset();
   spdlog::info("msg=\"node stopped\"");
-  if (abandoned) leave({});  // destroying their coroutines would touch the node
-  return {};
+  if (abandoned) leave(outcome);  // destroying their coroutines would touch the node
+  return outcome;
 }
 
 }  // namespace

@@ -98,6 +98,7 @@ kv_units = {
   ),
   'kv_repair': files(
     'repair/agreement.cpp',
+    'repair/agreement_poll.cpp',
     'repair/answers.cpp',
     'repair/arc_scrub.cpp',
     'repair/boot_closer.cpp',
@@ -150,6 +151,7 @@ kv_units = {
     # Apart from their folder, where a file-local name clashes.
     'repair/anti_entropy.cpp',
     'repair/canary.cpp',
+    'repair/lost_dot_closer.cpp',
     'repair/name_closer.cpp',
     'feed/change_reader.cpp',
   ),

@@ -33,9 +33,6 @@ constexpr Duration founding_noticed = 10s;
 constexpr Duration moving_time = 5s;
 /// So long removed nodes are still talked to, so that they hear of it.
 constexpr Duration farewell = 15s;
-/// So many looks in a row a database must take no writes before others are told: memtables that are
-/// full for a moment are load, not trouble.
-constexpr unsigned stalled_looks_min = 5;
 constexpr unsigned takes_no_writes = 1000;
 
 bool same_place(const PeerAddress& one, const PeerAddress& other) {
@@ -439,20 +436,9 @@ Task<void> Control::look_regularly() {
     co_await timer_->wait_until(loop.clock().now() + look_again);
     if (closing_) break;
     remember_looks();  // whoever is slow is not always told as a change
-    look_at_disks();
     if (fence_.may_mint() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
     if (forget_moved() || !departed_.empty()) set_addresses();
   }
-}
-
-// The others ask this node last then, and give it more time to answer.
-void Control::look_at_disks() {
-  const Storage& storage = parts_.storage;
-  const bool stalled = storage.data->pressure().permille >= takes_no_writes ||
-                       storage.meta->pressure().permille >= takes_no_writes;
-  stalled_looks_ = stalled ? stalled_looks_ + 1 : 0;
-  liveness_.set_health(stalled_looks_ >= stalled_looks_min ? cluster::swim::health_disk_stall
-                                                           : cluster::swim::health_good);
 }
 
 // A node that was away, or that joins, has a log that names members of long ago: it lets only those

@@ -63,6 +63,7 @@ class Control final : private PeerHandler {
   const cluster::ReplicatedMetadata& metadata() const { return metadata_; }
   cluster::ReplicatedMetadata& metadata() { return metadata_; }
   const cluster::Liveness& liveness() const { return liveness_; }
+  cluster::Liveness& liveness() { return liveness_; }
   const cluster::Sightings& sightings() const { return sightings_; }
   const kv::Mover& mover() const { return *mover_; }
   kv::ArcSizes& sizes() { return sizes_; }
@@ -99,7 +100,6 @@ class Control final : private PeerHandler {
   Task<void> commit_meta(engine::Batch batch);
   Task<void> stop(StopReason reason);
   Task<void> look_regularly();
-  void look_at_disks();
   void take_hearsay(const std::vector<PeerAddress>& members);
   void meet(PeerAddress member);
   bool forget_moved();
@@ -129,7 +129,6 @@ class Control final : private PeerHandler {
   /// Members that are met elsewhere than the log says. It cannot say it before a majority of its
   /// voters has found each other.
   std::map<NodeId, Moved> moved_;
-  unsigned stalled_looks_ = 0;  // so many in a row a database took no writes
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};

@@ -161,12 +161,12 @@ class Node::Impl {
     administration_->set_rate(pace_limits(config_), world_.loop_count());
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part.error();
+    supervisor_.monitor(*control_, identity_->node, failed);
     const Result<unsigned> stored = co_await cut_arcs();
     if (!stored) co_return stored.error();
     reader_.stored_from(*stored);
     const kv::HomeMap map{world_.loop_count(), *stored};
-    const Status built = build_shards(map);
-    if (!built) co_return built.error();
+    if (const Status built = build_shards(map); !built) co_return built.error();
     hint_reader_.changed(-1);
     homes_ = std::make_unique<kv::Homes>(Shard::homes_of(shards_), map, kv::Homes::nowhere);
     transfer_homes_ = std::make_unique<kv::TransferHomes>(*homes_, Shard::transfers_of(shards_));
@@ -181,7 +181,7 @@ class Node::Impl {
     const Status loaded = supervisor_.load(node, reader_.rebuilding(), identity_->instance);
     if (!loaded) co_return loaded;
     co_await on_shards(&Shard::serve_repaired);
-    const Status whole = co_await kv::refill_after_repair(std::move(node));
+    const Status whole = co_await kv::refill_after_repair(std::move(node), config_.refilling);
     if (!whole) co_return whole.error();
     co_await on_shards(&Shard::start);
     control_->serve(*transfer_homes_);

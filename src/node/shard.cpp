@@ -159,7 +159,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   dispatcher = std::make_unique<Dispatcher>(Dispatcher::Parts{with, *store, *many, *transfer_homes,
                                                               *refill_door, documents,
                                                               parts_.strong->peer_handler(index)});
-  if (index == 0) build_for_node(with);
+  build_background(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
     std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
@@ -216,10 +216,11 @@ bool Shard::has_quorum() const {
       .has_quorum();
 }
 
-/// What a node needs once.
-void Shard::build_for_node(const kv::HintCollaborators& with) {
+void Shard::build_background(const kv::HintCollaborators& with) {
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *dispatcher,
                                       parts_.self.node};
+  lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
+  if (index != 0) return;  // a node needs the rest once
   closer = std::make_unique<kv::BootCloser>(leading);
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;
@@ -254,6 +255,7 @@ Task<void> Shard::start() {
   hint_courier->start();
   repair.start();
   scrub.start();
+  lost_dots->start();
   if (closer) closer->start();
   if (name_closer) name_closer->start();
   if (sweep) sweep->start();
@@ -346,6 +348,7 @@ Task<void> Shard::close() {
   if (roll_call) co_await roll_call->close();
   if (verifier) co_await verifier->close();
   co_await hint_courier->close();
+  co_await lost_dots->close();
   if (closer) co_await closer->close();
   if (name_closer) co_await name_closer->close();
   if (sweep) co_await sweep->close();

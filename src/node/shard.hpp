@@ -24,6 +24,7 @@
 #include "kv/repair/door.hpp"
 #include "kv/repair/examiner.hpp"
 #include "kv/repair/key_verifier.hpp"
+#include "kv/repair/lost_dot_closer.hpp"
 #include "kv/repair/name_closer.hpp"
 #include "kv/repair/refill_door.hpp"
 #include "kv/repair/roll_call.hpp"
@@ -153,6 +154,7 @@ class Shard {
   std::unique_ptr<kv::RefillDoor> refill_door;
   std::unique_ptr<kv::RepairDoor> repair_door;
   std::unique_ptr<kv::Examiner> examiner;
+  std::unique_ptr<kv::LostDotCloser> lost_dots;
   // On the first loop only:
   std::unique_ptr<kv::BootCloser> closer;
   std::unique_ptr<kv::NameCloser> name_closer;
@@ -167,7 +169,7 @@ class Shard {
  private:
   void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                    api::Observatory& observatory);
-  void build_for_node(const kv::HintCollaborators& with);
+  void build_background(const kv::HintCollaborators& with);
   bool has_quorum() const;
   Task<void> beat();
   Task<void> settle_regularly();

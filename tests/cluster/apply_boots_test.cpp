@@ -30,6 +30,15 @@ TEST_CASE("a seal fences every arc and names the runs that ended") {
   for (const Epoch changed : state.changed_at) CHECK(changed == sealed);
 }
 
+TEST_CASE("at feature level 3 a seal fences every arc even if no boot has ended") {
+  State state = founded(3);
+  state.feature_level = 3;
+  const Result<Applied> sealed = apply(state, command(SealBoots{}));
+  REQUIRE(sealed.has_value());
+  CHECK(state.closing.sealed == 0);
+  for (const Epoch changed : state.changed_at) CHECK(changed == sealed->epoch);
+}
+
 TEST_CASE("boots are closed by the proof of their own seal only") {
   State state = founded(3);
   restart(state, 2, 5);

@@ -22,6 +22,9 @@ endforeach
 test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+test('disk_recovery_test', find_program('python3'), args: ['-B', files('disk_recovery_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])

@@ -46,6 +46,7 @@ suites += {'node': [
     'clock_sim_test.cpp',
     'resource_faults_test.cpp',
     'storage_upkeep_test.cpp',
+    'disk_failure_test.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
     'restore_faults.cpp',

@@ -35,9 +35,6 @@ class ResourceFaults {
     cluster_.machine(node).disk().set_capacity(UINT64_MAX);
   }
 
-  /// The node whose blocks rot, if any.
-  NodeId rotting() const { return rotting_; }
-
  private:
   NodeId any_node() { return cluster_.nodes()[random_.below(cluster_.nodes().size())]; }
 
@@ -98,17 +95,6 @@ bool accepts_write_on_all_replicas(SimCluster& cluster, NodeId at, const std::st
   return written && *written && (**written).has_value();
 }
 
-/// A write that only the corrupt replica had leaves its dot in residual contexts until that node's
-/// boot is closed. The values must agree before then, and a restart must clear the contexts.
-void close_boot_of_lost_writes(SimCluster& cluster, Workload& workload, NodeId corrupt) {
-  REQUIRE(DiskProbe{cluster, corrupt}.metric("quarantined_files_total{db=\"data\"}") > 0);
-  const std::vector<std::string> problems_before_restart = workload.verify_reads();
-  CAPTURE(problems_before_restart);
-  REQUIRE(problems_before_restart.empty());
-  cluster.kill(corrupt);
-  cluster.start(corrupt);
-}
-
 /// Returns how often a write was interrupted.
 double run_with_faults(std::uint64_t seed) {
   SeededRandom shape(seed);
@@ -138,8 +124,6 @@ double run_with_faults(std::uint64_t seed) {
     for (int i = 0; i < 4; ++i)
       CHECK(accepts_write_on_all_replicas(cluster, node, std::to_string(4 * to_integer(node) + i)));
   CHECK(workload.acknowledged() > 0);
-  if (faults.rotting() != NodeId{} && !workload.settle())
-    close_boot_of_lost_writes(cluster, workload, faults.rotting());
   const std::vector<std::string> read_problems = workload.verify();
   CAPTURE(read_problems);
   REQUIRE(read_problems.empty());

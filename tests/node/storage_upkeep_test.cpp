@@ -19,7 +19,8 @@ using namespace std::chrono_literals;
 constexpr NodeId n1{1}, n2{2}, n3{3};
 
 struct Nodes {
-  explicit Nodes(unsigned count) : cluster(7, {.nodes = count, .n = count, .loops = 2}) {
+  explicit Nodes(unsigned count, kv::HintLimits hints = {})
+      : cluster(7, {.nodes = count, .n = count, .loops = 2, .hints = hints}) {
     REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == count; }));
   }
 
@@ -142,6 +143,53 @@ TEST_CASE("deletes are the way out of a full disk", "[upkeep]") {
   CHECK(t.wrong(n1, 1) == 0);
 }
 
+TEST_CASE("a full disk takes every write that shrinks a record", "[upkeep]") {
+  Nodes t(1);
+  const auto put = [&t](const std::string& key, std::size_t size,
+                        std::optional<std::string> context = std::nullopt) {
+    return t.run(t.cluster.put(n1, {"b", key}, t.noise().substr(0, size), std::move(context), 3s));
+  };
+  const std::string nothing = t.run(t.cluster.get(n1, {"b", "siblings"}, 1, 3s))->context;
+  const std::string first = put("siblings", 500, nothing)->context;
+  REQUIRE(put("siblings", 1000, nothing).has_value());
+  REQUIRE(put("plain", 1000).has_value());
+  t.first.leave_free(50'000);
+  t.pass(2s);
+  CHECK_FALSE(put("new", 1).has_value());
+  CHECK_FALSE(put("plain", 1001).has_value());
+  CHECK(put("plain", 999).has_value());
+  for (int attempt = 0; attempt < 2; ++attempt)
+    CHECK(t.run(t.cluster.remove(n1, {"b", "siblings"}, first, 3s)).has_value());
+  CHECK(t.get(n1, "siblings", 1).size() == 1000);
+}
+
+TEST_CASE("a full disk takes a delete that arrives together with a put", "[upkeep]") {
+  Nodes t(1);
+  t.fill(8);
+  t.first.leave_free(50'000);
+  t.pass(2s);
+  std::string ops;
+  for (int i = 0; i < 8; ++i)
+    ops += R"({"op":"put","bucket":"b","value":"v","key":"new)" + std::to_string(i) + R"("},)" +
+           R"({"op":"delete","bucket":"b","key":")" + std::to_string(i) + R"("},)";
+  ops.pop_back();
+  HttpRequest request;
+  request.head.method = HttpMethod::post;
+  request.head.target = "/v1/batch";
+  request.head.fields = {{"Content-Type", "application/json"}};
+  request.body = SharedBytes(R"({"ops":[)" + ops + "]}");
+  sim::SimWorld& world = t.cluster.machine(n1).world();
+  request.received = world.loop(0).clock().now();
+  const auto response = sim::run(t.cluster.scheduler(), world.life(),
+                                 t.cluster.node(n1).http(0).answer(request), 30s);
+  REQUIRE(response.has_value());
+  CAPTURE(std::string(response->body.view()));
+  for (int i = 0; i < 8; ++i) {
+    CHECK(t.get(n1, std::to_string(i), 1) == "absent");
+    CHECK(t.get(n1, "new" + std::to_string(i), 1) == "absent");
+  }
+}
+
 TEST_CASE("a quiet node gives back the space of deleted and dropped data", "[upkeep]") {
   Nodes t(1);
   t.fill(200);
@@ -195,6 +243,31 @@ TEST_CASE("corrupt clocks, names and dot logs are repaired while the node runs",
     CHECK(t.wrong(n1, 1) == 0);
     CHECK(t.cluster.wait(90s, [&] { return t.cluster.whole(); }));
   }
+}
+
+TEST_CASE("the dots of writes that a rebuild has lost are closed without a restart", "[upkeep]") {
+  Nodes t(3, {.bytes = 0});
+  t.fill(10);
+  REQUIRE(t.first.ask("/v1/anti-entropy/pause", HttpMethod::post).status == 200);
+  t.cluster.network().isolate(n1);
+  t.pass(20s);
+  const kv::Put lost{{"b", "7"}, SharedBytes(std::string("lost")), "text/plain", {}, 1, {}};
+  REQUIRE(t.run(t.cluster.put(n1, lost, 3s)).has_value());
+  t.pass(5s);
+  t.cluster.network().heal();
+  t.pass(10s);
+  REQUIRE(t.put("7"));
+  REQUIRE(t.first.compact_all());
+  t.corrupt_value("7");
+  REQUIRE(t.first.compact_all());
+  REQUIRE(t.heals());
+  REQUIRE(t.first.ask("/v1/anti-entropy/resume", HttpMethod::post).status == 200);
+  t.pass(20s);
+  REQUIRE_FALSE(t.cluster.whole());
+  const bool whole = t.cluster.wait(3min, [&] { return t.cluster.whole(); });
+  CAPTURE(t.cluster.unsettled());
+  CHECK(whole);
+  for (const NodeId node : {n1, n2, n3}) CHECK(t.wrong(node, 1) == 0);
 }
 
 TEST_CASE("corrupt clocks are repaired at start", "[upkeep]") {

@@ -1,5 +1,6 @@
 #include "cli/commands/cluster_commands.hpp"
 
+#include "cli/commands/cluster_lost.hpp"
 #include "cli/commands/cluster_report.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
@@ -209,6 +210,7 @@ int run(const ClusterCommand& command, client::Client& client) {
   if (command.what == What::double_arcs) return double_arcs(command, client);
   if (command.what == What::commit)
     if (const std::optional<int> code = refused_to_commit(command, client)) return *code;
+  if (command.what == What::lost && !confirm_lost(command, client)) return failed;
   const bool plans = command.what == What::plan || command.what == What::commit;
   const Result<client::Answer> answer =
       ask(client, request_of(command), plans ? plan_timeout : timeout);

@@ -61,13 +61,17 @@ Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) 
   if (state.change)
     return refuse(ErrorCode::busy,
                   "a topology change is running: boots are closed after it finishes");
-  if (!has_unclosed_boots(state)) return already(state, "all ended boots are already closed");
+  const bool unclosed = has_unclosed_boots(state);
+  if (!unclosed && state.feature_level < 3)
+    return already(state, "all ended boots are already closed");
 
   const Epoch epoch = begin(state);
+  fence_all(state);
+  // A rebuilt node needs the fence alone (kv/repair/lost_dot_closer.hpp).
+  if (!unclosed) return told(state, origin, "all arcs were fenced");
   state.closing.sealed = epoch;
   state.closing.sealing = ended_boots(state);
   state.closing.proof.clear();
-  fence_all(state);
   return told(state, origin, "ended node boots were sealed");
 }
 

@@ -1,5 +1,6 @@
 #include "kv/repair/boot_closer.hpp"
 
+#include "kv/repair/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -11,26 +12,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration boots_within = 20s;
 constexpr Duration proposal_time = 5s;
 /// Some 400 KiB. An arc's are never parted.
 constexpr std::size_t digests_in_command = 32'768;
-
-using Answers = std::map<NodeId, Agreement>;
-
-/// What all owners say of the arc; nothing if they do not say the same.
-std::optional<std::uint64_t> shared_word(ArcId arc, std::span<const NodeId> owners,
-                                         const Answers& answers) {
-  std::optional<ArcAgreement> word;
-  for (const NodeId owner : owners) {
-    const auto answer = answers.find(owner);
-    if (answer == answers.end()) return std::nullopt;
-    const auto said = std::ranges::find(answer->second.arcs, arc, &ArcAgreement::arc);
-    if (said == answer->second.arcs.end() || (word && *word != *said)) return std::nullopt;
-    word = *said;
-  }
-  return word ? std::optional(word->seen) : std::nullopt;
-}
 
 bool sealed_anew(const cluster::State& state) {
   return state.closing.sealed != 0 && std::ranges::all_of(state.changed_at, [&](Epoch epoch) {
@@ -119,35 +103,20 @@ Task<bool> BootCloser::leads() {
 Task<std::optional<std::vector<cluster::ArcDigest>>> BootCloser::agreed(
     std::shared_ptr<const cluster::State> state) {
   const AgreeOrder order{state->closing.sealed, dots_of(state->closing.sealing)};
-  Answers answers;
-  for (const auto& [node, member] : state->members) {
-    Result<Agreement> answer = co_await ask(node, encode(order));
-    if (!answer || answer->keeps_hints || closing_) co_return std::nullopt;
-    answers.emplace(node, std::move(*answer));
-  }
+  const AgreementPoll poll{parts_.loop, parts_.self, parts_.node, closing_};
+  const std::optional<Agreements> answers = co_await poll.run(state, order);
+  if (!answers) co_return std::nullopt;
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   std::vector<cluster::ArcDigest> digests;
   for (ring::Arc arc = 0; arc < state->arc_count(); ++arc) {
     for (const unsigned n : view->families()) {
       const ArcId id{arc, n, state->arc_count()};
-      const auto word = shared_word(id, view->replicas(arc, n).reads, answers);
+      const auto word = agreed_hash(id, view->replicas(arc, n).reads, *answers);
       if (!word) co_return std::nullopt;
       digests.push_back({arc, id.n, *word});
     }
   }
   co_return digests;
-}
-
-Task<Result<Agreement>> BootCloser::ask(NodeId node, Message request) {
-  const Instant deadline = parts_.loop.clock().now() + boots_within;
-  if (node == parts_.node) {
-    const Message own = co_await parts_.self.answer(node, std::move(request), deadline);
-    co_return decode_agree_reply(own);
-  }
-  const Result<Message> reply =
-      co_await parts_.loop.peers().call(node, PeerLane::bulk, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_agree_reply(*reply);
 }
 
 // False: refused or not known; the next look sees what became of it.

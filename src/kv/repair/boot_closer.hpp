@@ -48,7 +48,6 @@ class BootCloser {
   bool is_time(const cluster::State& state);
   Task<std::optional<std::vector<cluster::ArcDigest>>> agreed(
       std::shared_ptr<const cluster::State> state);
-  Task<Result<Agreement>> ask(NodeId node, Message request);
   Task<bool> propose(cluster::CommandBody body);
 
   Parts parts_;

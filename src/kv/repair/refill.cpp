@@ -138,12 +138,13 @@ Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& databas
   return hash;
 }
 
-Task<Status> refill_after_repair(RepairedNode node) {
+Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> progress) {
   Result<Dealt> dealt = read_row(node.db);
   if (!dealt) co_return dealt.error();
   const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
   if (!lost) co_return lost.error();
   if (*lost == 0 || (*lost == dealt->repairs && !dealt->refilling)) co_return Status();
+  if (progress) progress(1);
   if (*lost != dealt->repairs) {
     const Status given_up = co_await give_up_all_clocks(node);
     if (!given_up) co_return given_up;
@@ -152,12 +153,15 @@ Task<Status> refill_after_repair(RepairedNode node) {
     if (!noted) co_return noted;
   }
   const std::vector<ArcId> arcs = arcs_of(*node.metadata.view(), node.self);
+  std::size_t left = arcs.size();
   for (const ArcId arc : arcs) {
     bool fetched = co_await refill_arc(node, arc);
     while (!fetched && !node.closing) {
       co_await sleep_until(node.clock, node.clock.now() + try_again);
       fetched = co_await refill_arc(node, arc);
     }
+    --left;
+    if (progress) progress(static_cast<double>(left) / static_cast<double>(arcs.size()));
   }
   if (node.closing)
     co_return Error{ErrorCode::closed, "the node shut down before its data was rebuilt"};

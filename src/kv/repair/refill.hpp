@@ -14,6 +14,7 @@
 #include "runtime/task.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,7 @@ Task<bool> refill_arc(RepairedNode& node, ArcId arc);
 /// Looks whether the database was repaired since this was asked last; if so it returns when every
 /// arc has been brought by so many of its owners that one of them has whatever a majority
 /// acknowledged. What a crash cuts off is done again at the next start. On the control loop.
-Task<Status> refill_after_repair(RepairedNode node);
+/// `progress`, if set, is given the share of the arcs that remains: first 1, then after each arc.
+Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> progress);
 
 }  // namespace ouro::kv

@@ -16,13 +16,12 @@ namespace {
 
 constexpr Duration supervisor_tick = std::chrono::seconds(1);
 
-api::StorageIssue write_issue(const engine::Health& health) {
+api::StorageIssue write_issue(const engine::Health& health, const std::string& failure_remedy) {
   if (!health.cause) return {};
   const std::string& cause = health.cause->message;
   if (health.writes == engine::WriteState::failed)
-    return {
-        "storage failed: " + cause,
-        "check the disk and restart the node; if the disk is broken, use `ouro cluster replace`"};
+    return {"storage failed: " + cause,
+            failure_remedy.empty() ? "check the disk and restart the node" : failure_remedy};
   if (health.writes == engine::WriteState::disk_full)
     return {cause,
             "free or add disk space, or lower memtable_mib to shrink this reserve; deletes and "
@@ -55,6 +54,7 @@ void log_change(const api::StorageIssue& before, const api::StorageIssue& now, c
 StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config)
     : loop_(loop),
       storage_(storage),
+      directory_(config.directory),
       // The engine limits the memtable to an eighth of its memory.
       reclaimer_({*storage.data, *storage.upkeep_lane, loop,
                   std::min(config.memtable_bytes, config.memory_bytes / 8)}),
@@ -68,6 +68,13 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
 
 void StorageSupervisor::start() { nursery_.spawn(run()); }
 
+void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
+  const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
+  monitor_.emplace(DiskMonitor::Parts{loop_, storage_, control, self, directory_, is_incomplete,
+                                      std::move(exit)});
+  monitor_->start();
+}
+
 Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
                                std::uint64_t instance) {
   repair_.emplace(
@@ -77,6 +84,7 @@ Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
 }
 
 void StorageSupervisor::start_upkeep() {
+  serving_ = true;
   reclaimer_.start();
   encryption_.start();
   repair_->start();
@@ -114,7 +122,10 @@ Task<std::string> StorageSupervisor::compaction_status(bool start) {
   co_return api::compaction_json(reclaimer_.status(), storage_.data->stats().table_bytes);
 }
 
-void StorageSupervisor::retire() { engine::maintenance(*storage_.data).stop_resuming(); }
+void StorageSupervisor::retire() {
+  if (monitor_) monitor_->retire();
+  engine::maintenance(*storage_.data).stop_resuming();
+}
 
 Task<void> StorageSupervisor::close() {
   closing_ = true;
@@ -123,6 +134,7 @@ Task<void> StorageSupervisor::close() {
   co_await encryption_.close();
   co_await reclaimer_.close();
   co_await nursery_.close();
+  if (monitor_) co_await monitor_->close();
 }
 
 // On the scrub's lane, whose jobs are short: the upkeep lane may be waiting for a long compaction.
@@ -143,12 +155,9 @@ Task<void> StorageSupervisor::run() {
 
 void StorageSupervisor::publish() {
   const engine::Health meta = engine::maintenance(*storage_.meta).health();
-  const engine::Health data = engine::maintenance(*storage_.data).health();
+  const engine::Health worst = worst_write_health(storage_);
   api::StorageReport now;
-  now.writes = write_issue(meta.writes > data.writes ? meta : data);
-  if (const engine::Db* const strong = storage_.database("strong");
-      strong != nullptr && now.writes.text.empty())
-    now.writes = write_issue(engine::maintenance(*strong).health());
+  now.writes = write_issue(worst, monitor_ ? monitor_->check_failure() : std::string());
   if (repair_) {
     now.corruption = repair_->issue();
     now.rebuilding = repair_->rebuilding();

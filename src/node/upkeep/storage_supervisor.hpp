@@ -8,12 +8,14 @@
 #include "kv/storage/rebuild_gate.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/corruption_repair.hpp"
+#include "node/upkeep/disk_monitor.hpp"
 #include "node/upkeep/encryption_manager.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,6 +29,8 @@ class StorageSupervisor {
 
   /// Resumes suspended writes from now on. Call before the node's first asynchronous commit.
   void start();
+  /// Starts a DiskMonitor. Call once `control` has begun.
+  void monitor(Control& control, NodeId self, std::function<void(Error)> exit);
   /// Restores an unfinished rebuild. Call before the node serves.
   Status load(kv::RepairedNode node, kv::RebuildGate& gate, std::uint64_t instance);
   /// Begins to reclaim space and to repair corruption. Call once the node answers its peers.
@@ -51,12 +55,14 @@ class StorageSupervisor {
 
   Loop& loop_;
   const Storage& storage_;
+  const std::string directory_;
   SpaceReclaimer reclaimer_;
   EncryptionManager encryption_;
   std::optional<CorruptionRepair> repair_;
+  std::optional<DiskMonitor> monitor_;
   Published<api::StorageReport> report_;
   std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
+  bool serving_ = false, closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 

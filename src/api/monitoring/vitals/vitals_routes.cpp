@@ -1,6 +1,7 @@
 // How is this node, and how is the cluster?
 #include "api/http/health.hpp"
 #include "api/http/json.hpp"
+#include "api/http/probe_response.hpp"
 #include "api/http/routes.hpp"
 #include "api/monitoring/events/event_stream.hpp"
 #include "api/monitoring/overview/lookout.hpp"
@@ -58,27 +59,9 @@ HealthSigns signs_of(const Call& call) {
   return call.services.signs ? call.services.signs() : well;
 }
 
-/// 200, or 503 with the reasons; with ?verbose everything that was looked at, as text.
 HttpResponse probed(const Call& call, std::string_view word,
                     const std::vector<HealthCheck>& checks) {
-  const bool well = is_well(checks);
-  const unsigned status = well ? 200 : 503;
-  HttpResponse response;
-  if (has_flag(call, "verbose")) {
-    response = new_response(status, call.asked);
-    response.set("Content-Type", "text/plain; charset=utf-8");
-    set_body(response, call.asked, SharedBytes(health_text(checks)));
-  } else {
-    std::vector<std::string> reasons, warnings;
-    for (const HealthCheck& check : checks) {
-      if (!check.problem.empty()) reasons.push_back(check.problem);
-      if (!check.warning.empty()) warnings.push_back(check.warning);
-    }
-    const std::string verdict = (well ? "" : "not ") + std::string(word);
-    response = json_response(call.asked, health_json(verdict, reasons, warnings), status);
-  }
-  if (!well) response.set("Retry-After", "1");
-  return response;
+  return probe_response(call.asked, word, checks, has_flag(call, "verbose"));
 }
 
 }  // namespace

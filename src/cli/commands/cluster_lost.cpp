@@ -1,0 +1,106 @@
+#include "cli/commands/cluster_lost.hpp"
+
+#include "cli/process.hpp"
+#include "cli/report.hpp"
+#include "runtime/url.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cli {
+namespace {
+
+/// For each request, and for starting the last one.
+constexpr std::chrono::seconds shard_check_time(10);
+
+/// The array `member` of a document.
+Result<std::vector<nlohmann::json>> fetch_list(client::Client& client, const std::string& target,
+                                               const char* member) {
+  const Result<client::Answer> answer = client.fetch(target, shard_check_time);
+  if (!answer) return answer.error();
+  if (!answer->ok()) return Error{ErrorCode::denied, answer->detail};
+  const nlohmann::json document = nlohmann::json::parse(answer->body, nullptr, false);
+  if (!document.is_object() || !document.contains(member) || !document[member].is_array())
+    return Error{ErrorCode::corruption, "the response to " + target + " is malformed"};
+  return document[member].get<std::vector<nlohmann::json>>();
+}
+
+/// Null if `object` is none, or lacks the member.
+nlohmann::json member_or_null(const nlohmann::json& object, const char* member) {
+  return object.is_object() && object.contains(member) ? object[member] : nlohmann::json();
+}
+
+struct LostNodes {
+  std::set<nlohmann::json> named;  ///< By the command.
+  std::set<nlohmann::json> earlier;
+
+  bool take_majority_of(const nlohmann::json& voters) const {
+    std::size_t left = 0;
+    bool affected = false;
+    for (const nlohmann::json& voter : voters) {
+      affected = affected || named.contains(voter);
+      if (!voter.is_null() && !named.contains(voter) && !earlier.contains(voter)) ++left;
+    }
+    return affected && left <= voters.size() / 2;
+  }
+};
+
+Status warn_of_bucket(client::Client& client, const std::string& bucket, const LostNodes& lost) {
+  // The voters come from the metadata, so there is no need to wait for replicas that are down.
+  const auto shards =
+      fetch_list(client, "/v1/shards/" + percent_encode(bucket, false) + "?timeout=200", "shards");
+  if (!shards) return shards.error();
+  const auto count = std::ranges::count_if(*shards, [&lost](const nlohmann::json& shard) {
+    return lost.take_majority_of(member_or_null(shard, "voters"));
+  });
+  if (count > 0)
+    say(
+        fmt::format("warning: bucket {} loses the majority of {} of its {} shards. They stay "
+                    "unavailable until you run `ouro bucket recover`, which can lose acknowledged "
+                    "writes",
+                    bucket, count, shards->size()));
+  return {};
+}
+
+Status warn_of_shards(const ClusterCommand& command, client::Client& client) {
+  const auto deadline = std::chrono::steady_clock::now() + shard_check_time;
+  const auto members = fetch_list(client, "/v1/cluster", "members");
+  if (!members) return members.error();
+  LostNodes lost{{command.names.begin(), command.names.end()}, {}};
+  for (const nlohmann::json& member : *members)
+    if (member_or_null(member, "lost") == true) lost.earlier.insert(member_or_null(member, "name"));
+  const auto buckets = fetch_list(client, "/v1/buckets", "buckets");
+  if (!buckets) return buckets.error();
+  Status checked;
+  for (const nlohmann::json& bucket : *buckets) {
+    const nlohmann::json name = member_or_null(bucket, "name");
+    if (member_or_null(bucket, "conflict") != "strong" || !name.is_string()) continue;
+    if (std::chrono::steady_clock::now() > deadline)
+      return Error{ErrorCode::timeout, "the check timed out"};
+    if (Status warned = warn_of_bucket(client, name.get<std::string>(), lost); !warned)
+      checked = std::move(warned);
+  }
+  return checked;
+}
+
+}  // namespace
+
+bool confirm_lost(const ClusterCommand& command, client::Client& client) {
+  if (const Status checked = warn_of_shards(command, client); !checked)
+    say("warning: cannot check whether shards lose their majority: " + checked.error().message);
+  if (command.yes || !is_terminal(standard_input)) return true;
+  say("A lost node can never rejoin with its data. This cannot be undone.");
+  if (agreed(fmt::format("Declare {} lost?", fmt::join(command.names, ", ")))) return true;
+  say("nothing was changed");
+  return false;
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,53 @@
+#include "kv/repair/agreement_poll.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr Duration agreement_timeout = std::chrono::seconds(20);
+
+Task<Result<Agreement>> ask_for_agreement(const AgreementPoll& poll, NodeId member,
+                                          Message request) {
+  const Instant deadline = poll.loop.clock().now() + agreement_timeout;
+  if (member == poll.node) {
+    const Message own = co_await poll.self.answer(member, std::move(request), deadline);
+    co_return decode_agree_reply(own);
+  }
+  const Result<Message> reply =
+      co_await poll.loop.peers().call(member, PeerLane::bulk, std::move(request), deadline);
+  if (!reply) co_return reply.error();
+  co_return decode_agree_reply(*reply);
+}
+
+}  // namespace
+
+Task<std::optional<Agreements>> AgreementPoll::run(std::shared_ptr<const cluster::State> state,
+                                                   AgreeOrder order) const {
+  Agreements answers;
+  for (const auto& [id, member] : state->members) {
+    Result<Agreement> answer = co_await ask_for_agreement(*this, id, encode(order));
+    if (!answer || answer->keeps_hints || closing) co_return std::nullopt;
+    answers.emplace(id, std::move(*answer));
+  }
+  co_return answers;
+}
+
+std::optional<std::uint64_t> agreed_hash(ArcId arc, std::span<const NodeId> owners,
+                                         const Agreements& answers) {
+  std::optional<ArcAgreement> word;
+  for (const NodeId owner : owners) {
+    const auto answer = answers.find(owner);
+    if (answer == answers.end()) return std::nullopt;
+    const auto said = std::ranges::find(answer->second.arcs, arc, &ArcAgreement::arc);
+    if (said == answer->second.arcs.end() || (word && *word != *said)) return std::nullopt;
+    word = *said;
+  }
+  return word ? std::optional(word->seen) : std::nullopt;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,160 @@
+"""Real nodes with a failed or repaired disk, and the confirmation of `ouro cluster lost`."""
+import json
+import os
+import pathlib
+import pty
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+import unittest.mock
+
+import cluster
+from cluster import run_ouro, wait_until
+
+# Syncs fail with EIO while the file FAILING exists.
+FAILING_DISK_SOURCE = """
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static int sync_unless_failing(long call, int file) {
+  if (access(getenv("FAILING"), F_OK) != 0) return syscall(call, file);
+  errno = EIO;
+  return -1;
+}
+int fsync(int file) { return sync_unless_failing(SYS_fsync, file); }
+int fdatasync(int file) { return sync_unless_failing(SYS_fdatasync, file); }
+"""
+
+
+def probe(server, path):
+    """The status and the body; status 0 while the port is closed."""
+    try:
+        answer = server.node.ask("GET", path)
+        return answer.status, answer.body.decode()
+    except OSError:
+        return 0, ""
+
+
+def wait_for_reason(server, text):
+    wait_until(lambda: text in probe(server, "/readyz")[1], 60, f"/readyz of {server.name} says {text!r}")
+
+
+class ThreeNodes(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(tempfile.mkdtemp(prefix="ouro-disk-"))
+        self.addCleanup(shutil.rmtree, self.root, ignore_errors=True)
+        self.servers = [cluster.Process(name, self.root / name) for name in ("n1", "n2", "n3")]
+        for server in self.servers:
+            server.arguments += ["--bootstrap-expect", "3", "--join", ",".join(each.peer for each in self.servers)]
+            self.addCleanup(server.stop, signal.SIGKILL)
+
+    def start_all(self):
+        for server in self.servers:
+            if server.process is None:
+                server.launch()
+        for server in self.servers:
+            wait_until(server.is_ready, cluster.START_SECONDS, f"{server.name} serves")
+
+
+class FailedDiskTest(ThreeNodes):
+    def launch_on_failing_disk(self, server):
+        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(self.root / "failing.so"),
+                                      FAILING=str(self.root / "failing"),
+                                      ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"):
+            server.launch()
+
+    def fail_disk(self, server):
+        wait_until(server.is_ready, cluster.START_SECONDS, "the node serves")
+        (self.root / "failing").touch()
+        self.servers[1].node.put("k", "v")
+
+    def test_a_node_exits_once_and_then_stays_up_and_reports_the_error(self):
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.root / "failing.so"],
+                       input=FAILING_DISK_SOURCE.encode(), check=True)
+        first, second, _ = self.servers
+        self.launch_on_failing_disk(first)
+        self.start_all()
+        self.fail_disk(first)
+        self.assertEqual(first.process.wait(120), 1, first.text())
+        self.assertIn("exits to be restarted", first.text())
+
+        self.launch_on_failing_disk(first)  # the disk is still broken
+        wait_for_reason(first, "already restarted")
+        self.assertEqual([probe(first, path)[0] for path in ("/livez", "/readyz", "/v1/kv/test/k")], [200, 503, 503])
+        self.assertEqual(first.stop(), 1)
+
+        (self.root / "failing").unlink()
+        self.launch_on_failing_disk(first)
+        self.fail_disk(first)
+        wait_for_reason(first, "within an hour of a restart")
+        wait_until(lambda: b"within an hour" in run_ouro("doctor", "--node", f"127.0.0.1:{second.node.port}").stdout,
+                   60, "doctor reports the error")
+        self.assertEqual(first.stop(), 0)
+        self.assertTrue((first.directory / "meta/RUNNING").exists())
+        self.assertEqual(second.stop(), 0)
+        self.assertFalse((second.directory / "meta/RUNNING").exists())
+
+
+class RefillTest(ThreeNodes):
+    def start_refill(self, *flags):
+        """Leaves n1 waiting for n2."""
+        first, second, _ = self.servers
+        self.start_all()
+        self.assertEqual(first.node.put("k", "v", query="?w=3").status, 201)
+        first.stop()
+        second.stop()
+        for manifest in first.directory.glob("data/manifest-*"):
+            manifest.write_bytes(b"\xff" * 64)
+        first.launch(*flags)
+        wait_for_reason(first, "fetching its arcs")
+        return first
+
+    def test_a_refilling_node_is_alive_but_not_ready_and_serves_afterwards(self):
+        first = self.start_refill()
+        self.assertEqual([probe(first, path)[0] for path in ("/startupz", "/livez", "/readyz")], [200, 200, 503])
+        self.assertIn("ouro_storage_rebuilding_ratio 1\n", probe(first, "/metrics")[1])
+        problem = first.node.put("k", "other").json()
+        self.assertEqual((problem["code"], problem["retryable"], problem["indeterminate"]), ("starting", True, False))
+        self.start_all()
+        self.assertEqual(first.node.get("k", query="?r=3").body, b"v")
+
+    def test_a_refilling_node_shows_no_metrics_that_need_credentials_and_can_be_stopped(self):
+        first = self.start_refill("--auth", "required")
+        self.assertEqual([probe(first, path)[0] for path in ("/livez", "/metrics")], [200, 503])
+        self.assertEqual(first.stop(), 0)
+
+
+class LostTest(ThreeNodes):
+    def on_terminal(self, typed, *arguments):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, typed)
+        return subprocess.run([cluster.OURO, *arguments], stdin=terminal, capture_output=True, timeout=60, check=False)
+
+    def test_it_warns_of_shards_and_asks_only_on_a_terminal(self):
+        self.start_all()
+        node = self.servers[0].node
+        for name, replicas in ("two", 2), ("three", 3):
+            created = node.ask("PUT", f"/v1/buckets/{name}", json.dumps({"conflict": "strong", "n": replicas}))
+            self.assertEqual(created.status, 201, created)
+        self.servers[2].stop()
+        lost = ["cluster", "lost", "n3", "--accept-data-loss", "--node", f"127.0.0.1:{node.port}"]
+
+        declined = self.on_terminal(b"n\n", *lost)
+        self.assertEqual(declined.returncode, 1, declined.stderr)
+        self.assertRegex(declined.stderr, rb"(?s)bucket two loses the majority.*Declare n3 lost\?.*nothing was changed")
+        self.assertNotIn(b"three", declined.stderr)
+        self.assertFalse(any(member["lost"] for member in node.ask("GET", "/v1/cluster").json()["members"]))
+
+        wait_until(lambda: run_ouro(*lost).returncode == 0, 60, "a script declares the node lost")
+        for typed, flags in (b"y\n", []), (b"", ["--yes"]):
+            done = self.on_terminal(typed, *lost, *flags)
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+
+if __name__ == "__main__":
+    cluster.main()

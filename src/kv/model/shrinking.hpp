@@ -11,7 +11,7 @@
 namespace ouro::kv {
 
 /// The size of an object's values with their metadata. Idempotency records do not count.
-inline std::size_t value_bytes_of(const Object& object) {
+inline std::size_t live_value_bytes(const Object& object) {
   std::size_t bytes = 0;
   for (const Sibling& sibling : object.live)
     if (!sibling.removed)
@@ -23,8 +23,8 @@ inline std::size_t value_bytes_of(const Object& object) {
 /// delete. `learned` are the dots of its writes.
 inline bool may_use_disk_reserve(const Object& before, const Object& after,
                                  std::span<const Dot> learned) {
-  const std::size_t left = value_bytes_of(after);
-  if (left == 0 || left < value_bytes_of(before)) return true;
+  const std::size_t left = live_value_bytes(after);
+  if (left == 0 || left < live_value_bytes(before)) return true;
   const auto is_new_value = [learned](const Sibling& sibling) {
     return !sibling.removed && std::ranges::find(learned, sibling.dot) != learned.end();
   };

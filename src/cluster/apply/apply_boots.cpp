@@ -68,7 +68,7 @@ Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) 
   state.closing.sealing = ended_boots(state);
   state.closing.proof.clear();
   fence_all(state);
-  return told(state, origin, "ended node boots were sealed");
+  return told(state, origin, "cleanup of version metadata after node restarts began");
 }
 
 Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& origin) {
@@ -91,7 +91,7 @@ Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& o
   closing.closed = {epoch, std::exchange(closing.sealing, {}), state.arc_count(),
                     std::exchange(closing.proof, {})};
   closing.sealed = 0;
-  return told(state, origin, "ended node boots were closed");
+  return told(state, origin, "cleanup of version metadata after node restarts finished");
 }
 
 }  // namespace apply_parts

@@ -32,7 +32,7 @@ std::string text(const BucketProperties& properties) {
   tell("ttl", properties.ttl_seconds, usual.ttl_seconds);
   tell("siblings_max", properties.siblings_max, usual.siblings_max);
   tell("value_max", properties.value_max, usual.value_max);
-  if (properties.conflicts == Conflicts::lww) text += " conflicts=lww";
+  if (properties.conflicts == Conflicts::lww) text += " conflict=lww";
   if (properties.durability == Durability::os) text += " durability=os";
   if (properties.durability == Durability::memory) text += " durability=memory";
   if (!properties.sloppy) text += " sloppy=false";

@@ -852,6 +852,28 @@ paths:
       description: '"buckets": [{"name"}], configured or not, at most 1000 per node. While "more" is true, "cursor" names the next page; "partial" says that a node''s names may be missing. A bucket whose keys were all deleted is listed until it is dropped.'
       parameters: [{ $ref: "#/components/parameters/node" }, { name: cursor, in: query, schema: { type: string }, description: The cursor of the previous page. }]
       responses: *nodes
+  /v1/buckets/{bucket}/size:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_bucket_size
+      tags: [buckets]
+      summary: Estimate the keys and bytes of a bucket
+      description: Needs the verb monitor, or list on the whole bucket. Results are cached for up to a minute.
+      responses:
+        "200":
+          description: The estimate. keys, bytes and accuracy are absent until a node has measured the bucket.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [bucket, partial]
+                properties:
+                  bucket: { type: string }
+                  keys: { type: integer }
+                  bytes: { type: integer, description: "Of the keys and their values, for one replica and before compression." }
+                  accuracy: { enum: [counted, sampled, lower_bound], description: How the number of keys was obtained. }
+                  partial: { type: boolean, description: "A node or shard did not report, and the result is extrapolated from the others." }
+        4XX: { $ref: "#/components/responses/Problem" }
   /v1/hot-keys:
     get: { operationId: get_hot_keys, tags: [node], summary: Get the most requested keys, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/config:
@@ -903,6 +925,7 @@ paths:
       operationId: get_history
       tags: [node]
       summary: Get recent metric time series
+      description: 'A node lists under "copies" the series that it holds of nodes that are down or have left.'
       parameters:
         - { $ref: "#/components/parameters/node" }
         - { name: series, in: query, schema: { type: string } }

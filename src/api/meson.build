@@ -89,6 +89,7 @@ api_units = {
   ) + [openapi, webui_source],
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',
+    'monitoring/documents/bucket_size_json.cpp',
     'monitoring/documents/compaction_json.cpp',
     'monitoring/documents/document_routes.cpp',
     'monitoring/documents/documents_json.cpp',
@@ -119,6 +120,7 @@ api_units = {
     'monitoring/overview/overview_json.cpp',
     'monitoring/vitals/clock_watch.cpp',
     'monitoring/vitals/history.cpp',
+    'monitoring/vitals/history_copies.cpp',
     'monitoring/vitals/observatory.cpp',
     'monitoring/vitals/readings.cpp',
     'monitoring/vitals/recorder.cpp',

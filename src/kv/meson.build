@@ -58,6 +58,7 @@ kv_units = {
     'replica/write_rules.cpp',
     'storage/arc_sizes.cpp',
     'storage/bucket_places.cpp',
+    'storage/bucket_size.cpp',
     'storage/expiry.cpp',
     'storage/halving.cpp',
     'storage/known_places.cpp',

@@ -8,6 +8,7 @@ node_units = {
     'administration.cpp',
     'clock_log.cpp',
     'control.cpp',
+    'bucket_sizes.cpp',
     'data_documents.cpp',
     'join.cpp',
     'memory_plan.cpp',

@@ -7,6 +7,7 @@
 #include "cluster/connectivity.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "node/bucket_sizes.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
@@ -218,6 +219,8 @@ bool Shard::has_quorum() const {
 
 /// What a node needs once.
 void Shard::build_for_node(const kv::HintCollaborators& with) {
+  provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop.clock(), parts_.metadata,
+                                   parts_.self.node, *parts_.strong});
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *dispatcher,
                                       parts_.self.node};
   closer = std::make_unique<kv::BootCloser>(leading);

@@ -3,7 +3,10 @@
 
 #include "strong/service.hpp"
 
+#include <cstdint>
 #include <memory>
+#include <optional>
+#include <string_view>
 
 namespace ouro {
 class Loop;
@@ -20,6 +23,9 @@ class ShardMachine;
 
 /// A MachineFactory.
 std::unique_ptr<ShardMachine> make_machine(Leadership& leadership);
+
+/// The bytes of the client's key and value in a row; nothing for other kinds of row. Any thread.
+std::optional<std::uint64_t> client_bytes(std::string_view key, std::string_view value);
 
 class LoopService : public Service {
  public:

@@ -25,6 +25,12 @@ struct StreamProgress {
   Duration elapsed{};
 };
 
+/// What clients have stored in a shard.
+struct ShardContents {
+  std::uint64_t keys = 0;
+  std::uint64_t bytes = 0;  ///< Of the keys and their values.
+};
+
 struct ReplicaReport {
   std::string bucket{};
   unsigned shard = 0;
@@ -38,6 +44,7 @@ struct ReplicaReport {
   std::string problem{};  ///< Why it has stopped or cannot start; empty if it runs.
   std::vector<std::string> missing_names{};  ///< Of the missing voters.
   std::optional<StreamProgress> incoming{};
+  std::optional<ShardContents> contents{};  ///< On the leader, once it has measured them.
 };
 
 /// Counted since the process started.

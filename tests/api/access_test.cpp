@@ -126,7 +126,7 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path == "/v1/ring") return granted;
   if (path == "/v1/buckets/{bucket}" && !reads) return {"admin", "operator", "owner"};
   if (path == "/v1/buckets/{bucket}" || path == "/v1/shards/{bucket}" ||
-      path.starts_with("/v1/ring/locate")) {
+      path == "/v1/buckets/{bucket}/size" || path.starts_with("/v1/ring/locate")) {
     granted.erase("neighbour");
     granted.erase("scraper");
     return granted;

@@ -133,6 +133,31 @@ TEST_CASE("the history shows the series that are asked for") {
   CHECK(some["t"] == json::parse("[100]"));
 }
 
+TEST_CASE("a history that was copied and restored has its old rows before its new ones") {
+  History before, after;
+  Row row;
+  row[Series::put] = 7;
+  for (std::uint64_t second = 1000; second < 2000; ++second) before.add(second, row);
+  after.add(2005, Row());
+  const auto rows = parse_history_rows(history_rows_json(before.rows_after(0)));
+  REQUIRE(rows);
+  after.prepend(*rows);
+  after.prepend(*rows);
+  CHECK(after.fine().size() == History::fine_size);
+  CHECK(after.fine().front().row[Series::put] == 7);
+  CHECK(after.last_second() == 2005);
+  CHECK(after.coarse().size() == before.coarse().size());
+  CHECK(before.rows_after(1997).fine.size() == 2);
+  CHECK(before.rows_after(1997).coarse.empty());
+  CHECK(before.rows_after(3000).fine.size() == History::fine_size);
+}
+
+TEST_CASE("malformed history rows are rejected") {
+  for (const char* text :
+       {"", "[]", "{}", R"({"fine":[[1]],"coarse":[]})", R"({"fine":1,"coarse":[]})"})
+    CHECK(!parse_history_rows(text));
+}
+
 TEST_CASE("the history resolves CPU usage to a thousandth of a core") {
   History history;
   Row row;

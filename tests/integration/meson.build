@@ -19,6 +19,9 @@ foreach name : ['backup_destination', 's3_mock']
     env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+test('dashboard_data_test', find_program('python3'), args: ['-B', files('dashboard_data_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 

@@ -4,6 +4,7 @@ suites += {'kv': [
     'arc_sizes_test.cpp',
     'batch_path_test.cpp',
     'bucket_places_test.cpp',
+    'bucket_size_test.cpp',
     'bundle_test.cpp',
     'feed/agreement_test.cpp',
     'feed/arc_activity_test.cpp',

@@ -70,7 +70,7 @@ StrongLoops::StrongLoops(const Parts& parts) {
     hosts_.push_back(std::make_unique<strong::Host>(
         strong::HostParts{loop, parts.metadata, parts.administration, parts.self,
                           strong::make_machine, parts.read_lane, parts.log_bytes / count,
-                          log_for_host, parts.rolled_back, wall, boot},
+                          log_for_host, parts.rolled_back, wall, boot, strong::client_bytes},
         index, count));
     loops_.push_back(
         std::make_unique<PerLoop>(strong::ShardEndpoint::Parts{loop, index, hosts_, parts.metadata,

@@ -12,8 +12,10 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace ouro::cluster {
 class Administration;
@@ -41,6 +43,8 @@ struct HostParts {
   std::function<void()> rolled_back{};
   std::function<WallReading()> wall{};
   std::uint64_t boot = 0;  ///< See TermFacts::boot.
+  /// See strong/factory.hpp. Called on the read lane.
+  std::optional<std::uint64_t> (*client_bytes)(std::string_view, std::string_view) = nullptr;
 };
 
 /// What a host needs before it can have replicas.

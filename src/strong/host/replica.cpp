@@ -242,8 +242,9 @@ std::string Replica::title() const {
   return fmt::format("bucket={:?} shard={}", *assignment_.name, id_.shard);
 }
 
-void Replica::set_size(std::uint64_t bytes, raft::Index index) {
+void Replica::set_size(std::uint64_t bytes, ShardContents contents, raft::Index index) {
   bytes_ = bytes;
+  contents_ = contents;
   measured_at_ = index;
 }
 
@@ -280,6 +281,7 @@ ReplicaReport Replica::report() const {
       report.missing_names.push_back(name_in_view(*assignment_.view, node));
     report.missing_voters = static_cast<unsigned>(report.missing_names.size());
     report.bytes = bytes_.value_or(0);
+    if (bytes_) report.contents = contents_;
   }
   if (LeaderTerm* const term = serving_term()) report.prepared = term->machine().prepared();
   return report;

@@ -88,7 +88,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   SnapshotReceiver& receiver() { return *receiver_; }
 
   /// The size of the rows, as measured when the given entry was applied.
-  void set_size(std::uint64_t bytes, raft::Index index);
+  void set_size(std::uint64_t bytes, ShardContents contents, raft::Index index);
   bool needs_measuring() const {
     return (leader_ != nullptr || advice_.leader_bytes) && measured_at_ != visible_.index;
   }
@@ -120,6 +120,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   Instant leader_seen_;
   std::uint64_t forgot_;
   std::optional<std::uint64_t> bytes_;
+  ShardContents contents_;  // measured with bytes_
   raft::Index measured_at_ = 0;
   bool stopped_ = false;
   std::string problem_;

@@ -54,11 +54,14 @@ std::shared_ptr<const Rows> make_shard_rows(engine::Db& db, ShardId id, RowSlot 
 }
 
 Result<RowChunk> read_row_chunk(const Rows& rows, const engine::Snapshot* snapshot,
-                                const std::string& start, std::size_t bytes) {
+                                const std::string& start, std::size_t bytes,
+                                const RowVisitor& visit) {
   RowChunk chunk{empty_rows_command(), {}};
   const auto row = rows.scan({start, {}}, {.snapshot = snapshot, .fill_cache = false});
-  for (row->seek_to_first(); row->valid() && chunk.command.size() < bytes; row->next())
+  for (row->seek_to_first(); row->valid() && chunk.command.size() < bytes; row->next()) {
     append_row_change(chunk.command, row->key(), row->value());
+    if (visit) visit(row->key(), row->value());
+  }
   if (Status read = row->status(); !read) return read.error();
   if (row->valid()) chunk.next = row->key();
   return chunk;

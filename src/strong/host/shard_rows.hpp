@@ -3,8 +3,10 @@
 
 #include "strong/host/shard_format.hpp"
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace ouro::strong {
 
@@ -16,8 +18,11 @@ struct RowChunk {
   std::string next;     ///< Where the next chunk starts; empty after the last one.
 };
 
-/// The rows from `start` on, until they exceed `bytes`. Blocks.
+using RowVisitor = std::function<void(std::string_view key, std::string_view value)>;
+
+/// The rows from `start` on, until they exceed `bytes`. `visit`, if any, sees each of them. Blocks.
 Result<RowChunk> read_row_chunk(const Rows& rows, const engine::Snapshot* snapshot,
-                                const std::string& start, std::size_t bytes);
+                                const std::string& start, std::size_t bytes,
+                                const RowVisitor& visit = {});
 
 }  // namespace ouro::strong

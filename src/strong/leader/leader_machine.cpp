@@ -222,4 +222,10 @@ std::unique_ptr<ShardMachine> make_machine(Leadership& leadership) {
   return std::make_unique<LeaderMachine>(leadership);
 }
 
+std::optional<std::uint64_t> client_bytes(std::string_view key, std::string_view value) {
+  if (!key.starts_with(static_cast<char>(RowKind::key))) return std::nullopt;
+  const std::optional<KeyRow> row = from_bytes<KeyRow>(SharedBytes(nullptr, value));
+  return key.size() - 1 + (row ? row->value.size() : 0);
+}
+
 }  // namespace ouro::strong

@@ -1,5 +1,7 @@
 // GET /v1/hints, /v1/history and the like: what all nodes say of themselves.
+#include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
+#include "api/monitoring/documents/bucket_size_json.hpp"
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/documents/redaction_json.hpp"
@@ -56,6 +58,19 @@ Task<HttpResponse> get_used_buckets(Call call) {
                                        const DocumentRequest& request) {
     return used_buckets_page(now, std::move(nodes), request.parameter("cursor"));
   });
+}
+
+Task<HttpResponse> get_bucket_size(Call call) {
+  // A user who is limited to a prefix must not learn how much the others store.
+  if (!call.caller.may(Verb::monitor))
+    if (const auto denied = check_bucket(call, Verb::list, call.name.bucket))
+      co_return problem_response(*denied, call.asked);
+  const NodeDocuments* const documents = call.services.documents;
+  if (documents == nullptr)
+    co_return refused("no_such_route", "this node does not measure buckets", call.asked);
+  DocumentRequest request{bucket_size_document, {{"bucket", call.name.bucket}}};
+  const std::vector<NodeDocument> nodes = co_await documents->of_all(std::move(request));
+  co_return json_response(call.asked, bucket_size_json(call.name.bucket, nodes));
 }
 
 }  // namespace ouro::api

@@ -12,6 +12,13 @@ void push(std::deque<History::Entry>& entries, const History::Entry& entry, std:
   entries.push_back(entry);
 }
 
+void prepend_entries(std::deque<History::Entry>& entries, const std::deque<History::Entry>& older,
+                     std::uint64_t before, std::size_t size) {
+  for (auto entry = older.rbegin(); entry != older.rend() && entries.size() < size; ++entry)
+    if (entry->second < (entries.empty() ? before : entries.front().second))
+      entries.push_front(*entry);
+}
+
 }  // namespace
 
 void History::add(std::uint64_t second, const Row& row) {
@@ -21,6 +28,16 @@ void History::add(std::uint64_t second, const Row& row) {
   if (summed_ == 0) sum_ = {step, Row()};
   push(fine_, {second, row}, fine_size);
   add_up(row);
+}
+
+void History::prepend(const HistoryRows& rows) {
+  prepend_entries(fine_, rows.fine, 0, fine_size);
+  prepend_entries(coarse_, rows.coarse, sum_.second, coarse_size);
+}
+
+HistoryRows History::rows_after(std::uint64_t since) const {
+  if (since == 0 || since > last_second()) return {fine_, coarse_};
+  return {{std::ranges::upper_bound(fine_, since, {}, &Entry::second), fine_.end()}, {}};
 }
 
 void History::add_up(const Row& row) {

@@ -54,6 +54,8 @@ class Row {
   std::array<double, series_names.size()> values_{};
 };
 
+struct HistoryRows;
+
 class History {
  public:
   struct Entry {
@@ -67,6 +69,14 @@ class History {
   /// Once a second. A clock that was set back begins a new past.
   void add(std::uint64_t second, const Row& row);
 
+  /// Adds those of `rows` that are older than all present entries, as far as there is room.
+  void prepend(const HistoryRows& rows);
+  /// The fine entries after the second `since`. All entries of both kinds if `since` is 0, or if it
+  /// is in the future because the clock was set back.
+  HistoryRows rows_after(std::uint64_t since) const;
+  /// 0 if there is no entry.
+  std::uint64_t last_second() const { return fine_.empty() ? 0 : fine_.back().second; }
+
   const std::deque<Entry>& fine() const { return fine_; }
   /// One for each 10 seconds: means, but of latencies the greatest.
   const std::deque<Entry>& coarse() const { return coarse_; }
@@ -78,6 +88,12 @@ class History {
   std::deque<Entry> fine_, coarse_;
   Entry sum_;               // of the present 10 seconds, which begin at its second
   std::size_t summed_ = 0;  // rows in it
+};
+
+/// A part of a History on its way between nodes, oldest first.
+struct HistoryRows {
+  std::deque<History::Entry> fine;
+  std::deque<History::Entry> coarse;
 };
 
 }  // namespace ouro::api

@@ -20,6 +20,8 @@ Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
     : instruments_(std::move(instruments)),
       loop_(loop),
       recorder_(instruments_, loop, documents),
+      copies_(
+          {documents, instruments_.metadata, loop.peers(), instruments_.self, recorder_.history()}),
       clocks_(documents),
       metrics_(instruments_, recorder_, clocks_, std::move(traffic)),
       hub_(instruments_, documents, recorder_, loop, std::move(run)),
@@ -31,8 +33,13 @@ void Observatory::start() { nursery_.spawn(run()); }
 Task<void> Observatory::run() {
   Instant due = loop_.clock().now();
   Instant clocks_due = due;
+  Instant copies_due = due;
   while (!closing_) {
     co_await recorder_.tick();
+    if (due >= copies_due) {
+      copies_due = due + HistoryCopies::interval;
+      nursery_.spawn(copies_.refresh());
+    }
     co_await hub_.tick();
     if (loop_.clock().now() >= clocks_due) {
       // At the beginning they come one by one.

@@ -5,6 +5,7 @@
 #include "api/monitoring/events/event_hub.hpp"
 #include "api/monitoring/metrics/metrics.hpp"
 #include "api/monitoring/vitals/clock_watch.hpp"
+#include "api/monitoring/vitals/history_copies.hpp"
 #include "api/monitoring/vitals/instruments.hpp"
 #include "api/monitoring/vitals/recorder.hpp"
 #include "runtime/nursery.hpp"
@@ -37,6 +38,7 @@ class Observatory {
   const Instruments instruments_;
   Loop& loop_;
   Recorder recorder_;
+  HistoryCopies copies_;
   ClockWatch clocks_;
   Metrics metrics_;
   EventHub hub_;

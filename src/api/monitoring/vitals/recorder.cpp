@@ -35,8 +35,6 @@ Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& do
   published_.publish(std::make_shared<const Vitals>());
   documents.provide("vitals",
                     [this](DocumentRequest request) { return tell_vitals(std::move(request)); });
-  documents.provide("history",
-                    [this](DocumentRequest request) { return tell_history(std::move(request)); });
 }
 
 Task<void> Recorder::tick() {
@@ -138,10 +136,5 @@ void Recorder::add_row() {
 }
 
 Task<std::string> Recorder::tell_vitals(DocumentRequest) const { co_return vitals_json(vitals_); }
-
-Task<std::string> Recorder::tell_history(DocumentRequest request) const {
-  const std::uint64_t step = request.parameter("step") == "10" ? History::coarse_step : 1;
-  co_return history_json(history_, step, request.parameter("series"));
-}
 
 }  // namespace ouro::api

@@ -19,7 +19,7 @@ class Recorder {
   /// Latencies and rates are of so many seconds.
   static constexpr std::size_t window = 5;
 
-  /// Provides the documents "vitals" and "history".
+  /// Provides the document "vitals".
   Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents);
 
   /// To be awaited once a second.
@@ -28,9 +28,10 @@ class Recorder {
   /// Any thread; never null.
   std::shared_ptr<const Vitals> vitals() const { return published_.share(); }
 
+  History& history() { return history_; }
+
  private:
   Task<std::string> tell_vitals(DocumentRequest request) const;
-  Task<std::string> tell_history(DocumentRequest request) const;
   void take_resources();
   void look_at_storage();
   void note_dropped_hints();

@@ -67,6 +67,49 @@ bool is_wanted(const std::string& list, std::string_view name) {
   return list.empty() || padded.find("," + std::string(name) + ",") != padded.npos;
 }
 
+Json history_columns(const History& history, std::uint64_t step, const std::string& series) {
+  const auto& entries = step >= History::coarse_step ? history.coarse() : history.fine();
+  Json times = Json::array();
+  for (const History::Entry& entry : entries) times.push_back(entry.second);
+  Json columns = Json::object();
+  for (std::size_t i = 0; i < series_names.size(); ++i) {
+    if (!is_wanted(series, series_names[i])) continue;
+    Json column = Json::array();
+    for (const History::Entry& entry : entries)
+      column.push_back(short_number(entry.row[static_cast<Series>(i)]));
+    columns[std::string(series_names[i])] = std::move(column);
+  }
+  return {{"step", step >= History::coarse_step ? History::coarse_step : 1},
+          {"t", std::move(times)},
+          {"series", std::move(columns)}};
+}
+
+Json entry_rows(const std::deque<History::Entry>& entries) {
+  Json rows = Json::array();
+  for (const History::Entry& entry : entries) {
+    Json row = Json::array({entry.second});
+    for (const double value : entry.row.values()) row.push_back(short_number(value));
+    rows.push_back(std::move(row));
+  }
+  return rows;
+}
+
+// Later releases may append series to a row.
+bool parse_entry_rows(const Json& rows, std::deque<History::Entry>& entries) {
+  if (!rows.is_array() || rows.size() > History::coarse_size) return false;
+  for (const Json& row : rows) {
+    if (!row.is_array() || row.size() <= series_names.size() || !row[0].is_number_unsigned())
+      return false;
+    History::Entry& entry = entries.emplace_back();
+    entry.second = row[0].get<std::uint64_t>();
+    for (std::size_t i = 0; i < series_names.size(); ++i) {
+      if (!row[i + 1].is_number()) return false;
+      entry.row[static_cast<Series>(i)] = row[i + 1].get<double>();
+    }
+  }
+  return true;
+}
+
 template <class Value>
 Value member_of(const Json& object, const char* name) {
   const auto found = object.find(name);
@@ -109,21 +152,28 @@ std::string vitals_json(const Vitals& vitals) {
                         {"row", std::move(row)}});
 }
 
-std::string history_json(const History& history, std::uint64_t step, const std::string& series) {
-  const auto& entries = step >= History::coarse_step ? history.coarse() : history.fine();
-  Json times = Json::array();
-  for (const History::Entry& entry : entries) times.push_back(entry.second);
-  Json columns = Json::object();
-  for (std::size_t i = 0; i < series_names.size(); ++i) {
-    if (!is_wanted(series, series_names[i])) continue;
-    Json column = Json::array();
-    for (const History::Entry& entry : entries)
-      column.push_back(short_number(entry.row[static_cast<Series>(i)]));
-    columns[std::string(series_names[i])] = std::move(column);
+std::string history_json(const History& history, std::uint64_t step, const std::string& series,
+                         const std::vector<NamedHistory>& copies) {
+  Json document = history_columns(history, step, series);
+  for (const NamedHistory& copy : copies) {
+    Json entry = history_columns(*copy.history, step, series);
+    entry["node"] = copy.node;
+    document["copies"].push_back(std::move(entry));
   }
-  return dump_json(Json{{"step", step >= History::coarse_step ? History::coarse_step : 1},
-                        {"t", std::move(times)},
-                        {"series", std::move(columns)}});
+  return dump_json(document);
+}
+
+std::string history_rows_json(const HistoryRows& rows) {
+  return dump_json(Json{{"fine", entry_rows(rows.fine)}, {"coarse", entry_rows(rows.coarse)}});
+}
+
+std::optional<HistoryRows> parse_history_rows(const std::string& document) {
+  const Json parsed = Json::parse(document, nullptr, false);
+  HistoryRows rows;
+  if (!parsed.contains("fine") || !parse_entry_rows(parsed["fine"], rows.fine) ||
+      !parsed.contains("coarse") || !parse_entry_rows(parsed["coarse"], rows.coarse))
+    return std::nullopt;
+  return rows;
 }
 
 HintsOwed parse_hints(const std::string& document) {

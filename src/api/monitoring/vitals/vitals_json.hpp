@@ -6,7 +6,9 @@
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/vitals.hpp"
 
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::api {
 
@@ -14,9 +16,20 @@ namespace ouro::api {
 /// of series_names.
 std::string vitals_json(const Vitals& vitals);
 
+struct NamedHistory {
+  std::string node;
+  const History* history = nullptr;
+};
+
 /// {"step","t":[…],"series":{"get":[…],…}}. `series`: names with commas between, empty: all. `t` is
-/// seconds since 1970, as charts want it.
-std::string history_json(const History& history, std::uint64_t step, const std::string& series);
+/// seconds since 1970, as charts want it. `copies` go under "copies", each with its "node".
+std::string history_json(const History& history, std::uint64_t step, const std::string& series,
+                         const std::vector<NamedHistory>& copies = {});
+
+/// The document "history-copy" (docs/formats.md, "Node documents").
+std::string history_rows_json(const HistoryRows& rows);
+/// Nothing if it is malformed.
+std::optional<HistoryRows> parse_history_rows(const std::string& document);
 
 /// From the document of the same name, as the hints' own provider writes it: see /v1/hints.
 HintsOwed parse_hints(const std::string& document);

@@ -1,0 +1,108 @@
+#include "api/monitoring/vitals/history_copies.hpp"
+
+#include "api/monitoring/vitals/vitals_json.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace {
+
+/// The members next to `self` in the cyclic order of ids, after it or before it.
+std::vector<cluster::Node> history_neighbors(const cluster::View& view, NodeId self, bool after) {
+  std::vector<cluster::Node> nodes(view.nodes().begin(), view.nodes().end());
+  const auto own = std::ranges::find(nodes, self, &cluster::Node::id);
+  if (own == nodes.end()) return {};
+  std::ranges::rotate(nodes, own);
+  nodes.erase(nodes.begin());
+  if (!after) std::ranges::reverse(nodes);
+  nodes.resize(std::min(nodes.size(), HistoryCopies::holders));
+  return nodes;
+}
+
+}  // namespace
+
+HistoryCopies::HistoryCopies(Parts parts) : parts_(parts) {
+  parts.documents.provide(
+      "history", [this](DocumentRequest request) { return history_document(std::move(request)); });
+  parts.documents.provide("history-copy", [this](DocumentRequest request) {
+    return copy_document(std::move(request));
+  });
+}
+
+Task<void> HistoryCopies::refresh() {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const cluster::Node* const self = view->node(parts_.self);
+  if (refreshing_ || self == nullptr || view->feature_level() < 3) co_return;
+  refreshing_ = true;
+  const std::vector<cluster::Node> before = history_neighbors(*view, parts_.self, false);
+  for (const cluster::Node& holder : before) {
+    if (restored_from_.contains(holder.id)) continue;
+    const std::optional<HistoryRows> rows = co_await fetch(holder.name, self->name, 0);
+    if (!rows) continue;
+    parts_.own.prepend(*rows);
+    restored_from_.insert(holder.id);
+  }
+  const std::vector<cluster::Node> after = history_neighbors(*view, parts_.self, true);
+  for (auto& [name, copy] : copies_)
+    if (std::ranges::count(after, name, &cluster::Node::name) == 0) copy.current = false;
+  for (const cluster::Node& node : after) co_await update_copy(node.name);
+  drop_excess_copies();
+  refreshing_ = false;
+}
+
+Task<void> HistoryCopies::update_copy(std::string node) {
+  const std::uint64_t since = copies_[node].history.last_second();
+  const std::optional<HistoryRows> rows = co_await fetch(node, node, since);
+  Copy& copy = copies_[node];
+  copy.current = rows.has_value();
+  if (!rows) co_return;
+  for (const History::Entry& entry : rows->fine) copy.history.add(entry.second, entry.row);
+  copy.history.prepend(*rows);
+}
+
+void HistoryCopies::drop_excess_copies() {
+  const auto end_of = [](const auto& entry) { return entry.second.history.last_second(); };
+  while (copies_.size() > copies_max) copies_.erase(std::ranges::min_element(copies_, {}, end_of));
+}
+
+Task<std::optional<HistoryRows>> HistoryCopies::fetch(std::string holder, std::string subject,
+                                                      std::uint64_t since) const {
+  DocumentRequest request{"history-copy", {{"of", subject}, {"since", std::to_string(since)}}};
+  const std::vector<NodeDocument> responses =
+      co_await parts_.documents.of_all(std::move(request), std::move(holder));
+  if (responses.empty() || !responses.front().error.empty()) co_return std::nullopt;
+  co_return parse_history_rows(responses.front().text);
+}
+
+Task<std::string> HistoryCopies::history_document(DocumentRequest request) const {
+  const std::uint64_t step = request.parameter("step") == "10" ? History::coarse_step : 1;
+  std::vector<NamedHistory> silent;
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  for (const auto& [name, copy] : copies_) {
+    const cluster::Node* const node = view->node_named(name);
+    const bool responds = copy.current && node != nullptr && parts_.peers.reachable(node->id);
+    if (!responds && !copy.history.fine().empty()) silent.push_back({name, &copy.history});
+  }
+  co_return history_json(parts_.own, step, request.parameter("series"), silent);
+}
+
+Task<std::string> HistoryCopies::copy_document(DocumentRequest request) const {
+  const std::string subject = request.parameter("of"), text = request.parameter("since");
+  std::uint64_t since = 0;  // also if it is malformed
+  std::from_chars(text.data(), text.data() + text.size(), since);
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const cluster::Node* const self = view->node(parts_.self);
+  HistoryRows rows;
+  if (self != nullptr && self->name == subject)
+    rows = parts_.own.rows_after(since);
+  else if (const auto copy = copies_.find(subject); copy != copies_.end())
+    rows = copy->second.history.rows_after(since);
+  co_return history_rows_json(rows);
+}
+
+}  // namespace ouro::api

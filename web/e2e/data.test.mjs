@@ -1,8 +1,10 @@
 // The data browser on real nodes: it changes exactly the key, and exactly the bytes, that it is told to.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
+import { Demo, openBrowser, ouro, seriousBarriers, until } from './cluster.mjs';
 
 let demo, browser, page;
 
@@ -76,6 +78,24 @@ describe('the data browser', () => {
         assert.ok(ttl ? Math.abs(Date.parse(now.expires) - Date.parse(old.expires)) < 60_000 : !now.expires, now.expires);
       }
     });
+
+  it('shows commands that a shell runs for exactly this key', async () => {
+    const name = { bucket: '-b', key: "it's;echo${IFS}$(echo x) *" };
+    await operate('put', name, { value: 'the value' });
+    const env = { PATH: `${dirname(ouro)}:${process.env.PATH}`, OURO_NODE: demo.nodes[0] };
+    const run = async (start) => execFileSync('sh', ['-c', await page.locator('.command code').filter({ hasText: start }).textContent()], { encoding: 'utf8', env, stdio: 'pipe' });
+    await show(name);
+    assert.equal(await run(/^ouro get/), 'the value');
+    assert.equal(await run(/^curl/), 'the value');
+    await page.getByRole('link', { name: 'Locate' }).click();
+    assert.equal(await run(/^ouro ring locate/), demo.ouro('ring', 'locate', '--node', demo.nodes[0], '--', name.bucket, name.key));
+  });
+
+  it('shows the keys and bytes of a bucket', async () => {
+    for (const key of ['a', 'b', 'c']) await operate('put', { bucket: 'sized', key }, { value: 'x'.repeat(1023) });
+    await show({});
+    await page.getByRole('row', { name: /^sized 3 ≈ 3\.0 KiB/ }).waitFor();
+  });
 
   it('does not overwrite a concurrent write to a strong bucket', async () => {
     await json('PUT', '/v1/buckets/guarded', { conflict: 'strong' });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Overview } from '../src/api/types';
-import { follow, merge, nothing, series, type Live, type Message } from '../src/model/live';
+import type { History, Overview } from '../src/api/types';
+import { follow, merge, nothing, remembered, series, type Live, type Message } from '../src/model/live';
 
 const overview = { cluster: 'c', epoch: 1, nodes: [{ name: 'n1', state: 'alive' }] } as unknown as Overview;
 const after = (...messages: Message[]): Live => messages.reduce(follow, nothing);
@@ -51,4 +51,21 @@ it('columns are summed or compared over nodes, and unknown where nobody knows', 
   expect(series(live.moments, 'x')).toEqual([6, null]);
   expect(series(live.moments, 'x', '', 'max')).toEqual([5, null]);
   expect(series(live.moments, 'x', 'n1')).toEqual([1, null]);
+});
+
+describe('the history of all nodes', () => {
+  const past = (t: number[], value: number) => ({ step: 1, t, series: { put: t.map(() => value) } });
+  const total = (nodes: object[]) => series(remembered({ as_of: '', nodes } as History), 'put');
+
+  it('includes a dead node once, from the copies of the others', () => {
+    const copies = [{ node: 'n3', ...past([1, 2], 10) }];
+    const survivors = ['n1', 'n2'].map((node) => ({ node, ...past([1, 2, 3, 4], 1), copies }));
+    expect(total([...survivors, { node: 'n3', stale: true }])).toEqual([12, 12, 2, 2]);
+  });
+  it('has no dip where a node skipped a second or has not recorded the last one yet', () => {
+    expect(total([{ node: 'n1', ...past([1, 2, 3, 4], 1) }, { node: 'n2', ...past([1, 3], 1) }])).toEqual([2, 2, 2, 2]);
+  });
+  it('leaves out what is older than the other nodes remember', () => {
+    expect(total([{ node: 'n1', ...past([1000], 1), copies: [{ node: 'n2', ...past([1, 2], 5) }] }])).toEqual([1]);
+  });
 });

@@ -4,6 +4,7 @@ import { Act, Refusal, Table } from '../src/parts/basic';
 import { answerWith, Problem } from '../src/api/client';
 import { place } from '../src/router';
 import { access } from '../src/state';
+import { Advisor } from '../src/views/Overview';
 import { Data } from '../src/views/Data';
 import { FailureLens } from '../src/views/FailureLens';
 
@@ -117,4 +118,24 @@ it.each(['more', 'partial'])('an incomplete list of buckets says so (%s)', async
   place.value = { ...place.value, query: {} };
   show(<Data />);
   await vi.waitFor(() => expect(root.textContent).toContain('This list is incomplete'));
+});
+
+it('the list of buckets shows their sizes, and marks estimates', async () => {
+  const sizes: Record<string, object> = {
+    small: { keys: 1234, bytes: 2048, accuracy: 'counted', partial: false },
+    large: { keys: 1_234_567, bytes: 3 << 20, accuracy: 'sampled', partial: false },
+    placed: { keys: 100_000, bytes: 1 << 20, accuracy: 'lower_bound', partial: false },
+    fresh: { partial: true },
+  };
+  answerWith(async (path) => Response.json(path.endsWith('/size') ? sizes[path.split('/')[3]] : { buckets: Object.keys(sizes).map((name) => ({ name })) }));
+  place.value = { ...place.value, query: {} };
+  show(<Data />);
+  const cells = () => [...root.querySelectorAll('tbody tr')].map((row) => [...row.children].slice(1, 3).map((cell) => cell.textContent));
+  await vi.waitFor(() => expect(cells()).toEqual([['1,234', '≈ 2.0 KiB'], ['≈ 1,230,000', '≈ 3.0 MiB'], ['≥ 100,000', '≥ 1.0 MiB'], ['–', '–']]), 10_000);
+}, 15_000);
+
+it('advice leaves out the consequences of another fault', () => {
+  const down = { severity: 'warning', code: 'node_down', text: 'n3 is down', fix: 'ouro cluster status' } as const;
+  show(<Advisor advice={[down, { ...down, code: 'shard_degraded', text: 'n3 is behind', caused_by: 'node_down' }]} />);
+  expect([...root.querySelectorAll('li .sign')].map((entry) => entry.textContent)).toEqual(['n3 is down']);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { splitName, verdictOf } from '../src/views/Locate';
-import { differing, hex, indented, lookOf, quoted } from '../src/model/value';
+import { differing, hex, indented, lookOf } from '../src/model/value';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -27,10 +27,6 @@ it('the beginning of JSON is left as it is', () => {
 
 it('siblings show which lines are their own', () => {
   expect(differing('a\nb', ['a\nc']).map(({ own }) => own)).toEqual([false, true]);
-});
-
-it('names are safe in a shell', () => {
-  expect([quoted('a/b.c'), quoted("it's")]).toEqual(['a/b.c', `'it'\\''s'`]);
 });
 
 it('a key is everything after the first slash', () => {

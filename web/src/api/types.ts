@@ -222,6 +222,8 @@ export interface OverviewNode {
 }
 
 export interface Advice {
+  /** The code of another entry, whose remedy also ends this one. */
+  caused_by?: string;
   severity: 'info' | 'warning' | 'critical';
   code: string;
   text: string;
@@ -257,7 +259,14 @@ export interface Sample {
   nodes: Record<string, (number | null)[]>;
 }
 
-export type History = NodeDocuments<{ step: number; t: number[]; series: Record<string, (number | null)[]> }>;
+interface TimeSeries {
+  step: number;
+  t: number[];
+  series: Record<string, (number | null)[]>;
+}
+
+/** `copies`: what a node holds of nodes that are down or have left. */
+export type History = NodeDocuments<TimeSeries & { copies?: (TimeSeries & { node: string })[] }>;
 
 export interface KeyName {
   bucket: string;
@@ -269,6 +278,14 @@ export type Slow = NodeDocuments<{ requests: (KeyName & { at: string; op: string
 export type HotKeys = NodeDocuments<{ keys: (KeyName & { name: string; requests: number; error: number })[] }>;
 
 export type UsedBuckets = NodeDocuments<object> & { buckets?: { name: string }[]; more?: boolean; partial?: boolean };
+
+/** `keys`, `bytes` and `accuracy` are absent until a node has measured the bucket. */
+export interface BucketSize {
+  keys?: number;
+  bytes?: number;
+  accuracy?: 'counted' | 'sampled' | 'lower_bound';
+  partial: boolean;
+}
 
 export interface Bucket {
   name: string;

@@ -6,16 +6,15 @@ export function count(value: number | null | undefined): string {
   return value == null ? unknown : Math.round(value).toLocaleString('en-US');
 }
 
-const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+const units = ['KiB', 'MiB', 'GiB', 'TiB'];
 
+/** In binary units, like the command line. */
 export function bytes(value: number | null | undefined): string {
   if (value == null) return unknown;
+  if (value < 1024) return Math.round(value) === 1 ? '1 byte' : `${Math.round(value)} bytes`;
   let unit = 0;
-  while (value >= 999.5 && unit < units.length - 1) {
-    value /= 1000;
-    ++unit;
-  }
-  return `${unit === 0 || value >= 99.5 ? Math.round(value) : value.toPrecision(2)} ${units[unit]}`;
+  for (value /= 1024; value >= 1024 && unit < units.length - 1; ++unit) value /= 1024;
+  return `${value.toFixed(1)} ${units[unit]}`;
 }
 
 export function rate(value: number | null | undefined): string {

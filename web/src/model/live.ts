@@ -120,22 +120,37 @@ export function follow(live: Live, message: Message): Live {
   }
 }
 
-/** What the nodes remember, as if it had been followed. */
+/** The seconds of history to show, by step. Slightly less than nodes keep, because their oldest entries differ. */
+const history_s: Record<number, number> = { 1: 595, 10: 21_550 };
+
+/** The moments of the last `seconds` before the newest one. */
+export const latest = (moments: Moment[], seconds: number): Moment[] => moments.filter(({ at }) => at >= moments[moments.length - 1].at - seconds * 1000);
+
+/** The history that the nodes keep, of themselves and of others, as if it had been followed. */
 export function remembered(history: History): Moment[] {
   const moments = new Map<number, Moment>();
-  for (const { node, t = [], series = {} } of history.nodes)
+  const sources = [...history.nodes.flatMap(({ copies = [] }) => copies), ...history.nodes];
+  for (const { node, t = [], series = {} } of sources)
     t.forEach((second, i) => {
       const moment = moments.get(second) ?? { at: second * 1000, nodes: {} };
       moment.nodes[node] = Object.fromEntries(Object.entries(series).map(([column, values]) => [column, values[i]]));
       moments.set(second, moment);
     });
-  return [...moments.values()].sort((a, b) => a.at - b.at);
+  const step = sources.find((source) => source.step)?.step ?? 1;
+  return latest([...moments.values()].sort((a, b) => a.at - b.at), history_s[step]);
+}
+
+/** The rows of all nodes at a moment. A node that missed only this sample keeps its previous row, or sums would dip. */
+function rowsAt(moments: Moment[], i: number): Numbers[] {
+  const [previous, { nodes }, next] = [moments[i - 1], moments[i], moments[i + 1]];
+  const missed = Object.entries(previous?.nodes ?? {}).filter(([name]) => !(name in nodes) && (!next || name in next.nodes));
+  return [...Object.values(nodes), ...missed.map(([, numbers]) => numbers)];
 }
 
 /** The sum (rates) or the greatest (latencies) of a column over the nodes, for every moment. */
 export function series(moments: Moment[], column: string, node = '', combine: 'sum' | 'max' = 'sum'): (number | null)[] {
-  return moments.map(({ nodes }) => {
-    const rows = node ? [nodes[node]] : Object.values(nodes);
+  return moments.map(({ nodes }, i) => {
+    const rows = node ? [nodes[node]] : rowsAt(moments, i);
     const values = rows.map((numbers) => numbers?.[column]).filter((value) => value != null);
     if (!values.length) return null;
     return combine === 'sum' ? values.reduce((a, b) => a + b, 0) : Math.max(...values);

@@ -69,6 +69,3 @@ export function differing(text: string, others: string[]): { line: string; own: 
   const sets = others.map((other) => new Set(other.split('\n')));
   return text.split('\n').map((line) => ({ line, own: sets.some((set) => !set.has(line)) }));
 }
-
-/** For a shell. */
-export const quoted = (text: string) => (/^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);

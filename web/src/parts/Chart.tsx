@@ -1,7 +1,8 @@
 // Lines over time. All charts of a page share one cursor, so that causes can be seen beside effects.
 
 import { signal } from '@preact/signals';
-import { clock, unknown } from '../model/format';
+import { timeTicks } from '../model/axis';
+import { bytes, clock, unknown } from '../model/format';
 
 export interface Line {
   label: string;
@@ -44,7 +45,10 @@ export function trace(times: number[], values: (number | null)[], x: (time: numb
 export function Chart({ title, times, lines, format, marks = [], height = 120 }: Props) {
   const [first, last] = [times[0] ?? 0, times[times.length - 1] ?? 1];
   const span = Math.max(last - first, 1);
-  const top = nice(Math.max(0, ...lines.flatMap((line) => line.values.map((value) => value ?? 0))));
+  const highest = Math.max(0, ...lines.flatMap((line) => line.values.map((value) => value ?? 0)));
+  const unit = format === bytes ? 1024 ** Math.floor(Math.log2(Math.max(highest, 1)) / 10) : 1;
+  const top = nice(highest / unit) * unit;
+  const ticks = times.length ? timeTicks(first, last) : [];
   const x = (time: number) => ((time - first) / span) * width;
   const y = (value: number) => height - (value / top) * (height - 4);
 
@@ -71,10 +75,14 @@ export function Chart({ title, times, lines, format, marks = [], height = 120 }:
       <span class="scale" aria-hidden="true">{format(top)}</span>
       <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" style={{ height: `${height}px` }} role="img" aria-label={`${title}: ${summary}`} onPointerMove={move} onPointerLeave={() => (cursor.value = null)}>
         <path class="grid" d={[0, 0.5, 1].map((share) => `M0 ${y(top * share)}H${width}`).join('')} />
+        <path class="grid" d={ticks.map((tick) => `M${x(tick.at)} ${y(top)}V${height}`).join('')} />
         {marks.filter((mark) => mark.at >= first).map((mark) => <path key={mark.at + mark.text} class="mark" d={`M${x(mark.at)} 0V${height}`} />)}
         {lines.map((line) => <path key={line.label} class={`line ${line.paint}`} d={trace(times, line.values, x, y)} />)}
         {pointed !== null && pointed >= first && <path class="cursor" d={`M${x(pointed)} 0V${height}`} />}
       </svg>
+      <div class="axis" aria-hidden="true">
+        {ticks.map(({ at: time, label }) => <span key={time} style={{ '--share': (x(time) / width).toFixed(4) }}>{label}</span>)}
+      </div>
     </figure>
   );
 }

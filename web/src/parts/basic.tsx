@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Problem } from '../api/client';
+import { commandLine, type Word } from '../model/shell';
 import { may } from '../session';
 import { mayWrite } from '../state';
 
@@ -121,8 +122,8 @@ export function Bar({ parts, label }: { parts: { value: number; paint: string }[
   );
 }
 
-/** A command that can be copied. */
-export function Command({ text, name }: { text: string; name: string }) {
+/** Text with a button that copies it. */
+export function Copyable({ text, name }: { text: string; name: string }) {
   const [copied, setCopied] = useState(false);
   const copy = async () => {
     await navigator.clipboard?.writeText(text).then(() => setCopied(true), () => {});
@@ -134,6 +135,12 @@ export function Command({ text, name }: { text: string; name: string }) {
       <button type="button" onClick={copy} aria-label={`Copy the ${name}`}>{copied ? 'Copied' : 'Copy'}</button>
     </div>
   );
+}
+
+/** A command to paste into a shell. Shows nothing if that would be unsafe. */
+export function Command({ words, name }: { words: Word[]; name: string }) {
+  const text = commandLine(words);
+  return text === null ? null : <Copyable text={text} name={name} />;
 }
 
 export interface Choice<Value> {

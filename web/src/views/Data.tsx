@@ -2,14 +2,15 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { bucketPath, get } from '../api/client';
-import type { Bucket, KeyName, Listing, UsedBuckets } from '../api/types';
+import type { Bucket, BucketSize, KeyName, Listing, UsedBuckets } from '../api/types';
 import { keyText } from '../model/bytes';
-import { bytes, clock, unknown } from '../model/format';
+import { bytes, clock, count, unknown } from '../model/format';
 import { grantsFor } from '../model/permissions';
 import { useAsked, type Asked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table } from '../parts/basic';
 import { go, href, place } from '../router';
 import { identity, may, mayKey } from '../session';
+import { useBucketSizes } from './bucketSizes';
 import { StrongBucket } from './StrongBucket';
 import { Value } from './Value';
 
@@ -20,11 +21,22 @@ const encoded = (query: URLSearchParams) => String(query).replaceAll('+', '%20')
 
 type BucketList = { defaults: Bucket; buckets: Bucket[] };
 
+/** Sampled counts keep three digits. */
+function keysText(size: BucketSize | undefined): string {
+  if (size?.keys === undefined) return unknown;
+  if (size.accuracy === 'lower_bound') return `≥ ${count(size.keys)}`;
+  return size.accuracy === 'sampled' ? `≈ ${count(Number(size.keys.toPrecision(3)))}` : `${size.partial ? '≈ ' : ''}${count(size.keys)}`;
+}
+
+const bytesText = (size: BucketSize | undefined) => (size?.bytes ? `${size.accuracy === 'lower_bound' ? '≥' : '≈'} ${bytes(size.bytes)}` : bytes(size?.bytes));
+
 function Buckets({ chosen, configured: { data, problem } }: { chosen: string; configured: Asked<BucketList> }) {
   const { buckets: written = [], more, partial } = useAsked<UsedBuckets>(may('monitor') ? '/v1/used-buckets' : null, 10_000).data ?? {};
   const granted = identity.value.grants.flatMap(({ bucket }) => (bucket && bucket !== '*' ? [bucket] : []));
   const used = [...new Set([...written.map((bucket) => bucket.name), ...granted])].map((bucket) => ({ name: bucket }));
   const [name, setName] = useState('');
+  const list = useRef<HTMLDivElement>(null);
+  const sizes = useBucketSizes(list);
   const open = (event: Event) => {
     event.preventDefault();
     const [bucket, ...key] = name.trim().split('/');
@@ -37,20 +49,24 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
         <button>Open</button>
       </form>
       {(more || partial) && <p><Sign mood="warning">This list is incomplete. Open a bucket by name, or run <code>ouro bucket list</code>.</Sign></p>}
-      {!data ? <Refusal problem={problem} what="bucket listing" /> : (
-        <Table
-          label="Buckets"
-          rows={[...data.buckets, ...used.filter(({ name: other }) => !data.buckets.some((bucket) => bucket.name === other)).map((bucket) => ({ ...data.defaults, ...bucket }))]}
-          id={(bucket) => bucket.name}
-          chosen={(bucket) => bucket.name === chosen}
-          empty="No buckets yet. Writing a key creates its bucket."
-          columns={[
-            { name: 'Bucket', cell: (bucket) => <a href={href('data', { bucket: bucket.name })}>{bucket.name}</a> },
-            { name: 'n', number: true, cell: (bucket) => bucket.n ?? unknown },
-            { name: 'Conflicts', cell: (bucket) => bucket.conflict ?? unknown },
-          ]}
-        />
-      )}
+      <div ref={list}>
+        {!data ? <Refusal problem={problem} what="bucket listing" /> : (
+          <Table
+            label="Buckets"
+            rows={[...data.buckets, ...used.filter(({ name: other }) => !data.buckets.some((bucket) => bucket.name === other)).map((bucket) => ({ ...data.defaults, ...bucket }))]}
+            id={(bucket) => bucket.name}
+            chosen={(bucket) => bucket.name === chosen}
+            empty="No buckets yet. Writing a key creates its bucket."
+            columns={[
+              { name: 'Bucket', cell: (bucket) => <a href={href('data', { bucket: bucket.name })} data-bucket={bucket.name}>{bucket.name}</a> },
+              { name: 'Keys', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.keys ?? -1, cell: (bucket) => keysText(sizes.get(bucket.name)) },
+              { name: 'Size', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.bytes ?? -1, cell: (bucket) => bytesText(sizes.get(bucket.name)) },
+              { name: 'n', number: true, cell: (bucket) => bucket.n ?? unknown },
+              { name: 'Conflict', cell: (bucket) => bucket.conflict ?? unknown },
+            ]}
+          />
+        )}
+      </div>
     </Panel>
   );
 }

@@ -3,7 +3,7 @@
 import type { KeyDebug, KeyReplica, Located } from '../api/types';
 import { keyPath } from '../api/client';
 import { bytes, clock, unknown, version } from '../model/format';
-import { quoted } from '../model/value';
+import { operands } from '../model/shell';
 import { useAsked, type Asked } from '../parts/asked';
 import { Command, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
@@ -64,7 +64,7 @@ export function LocatedKey({ name, located }: { name: string; located: Asked<Loc
           <p class="token"><b>{data.token[0]}</b><code>{data.token.slice(1)}</code> is in arc <b>{data.arc}</b>, stored on <b>{data.preference_list.join(', ')}</b>.</p>
           {debug.data && <Replicas replicas={debug.data.replicas} shown={debug.data.answer?.etags ?? []} />}
           {debug.data?.answer?.why && <p class="quiet">{debug.data.answer.why}</p>}
-          <Command name="command" text={`ouro ring locate ${parts.map(quoted).join(' ')}`} />
+          <Command name="command" words={['ouro', 'ring', 'locate', ...operands(...parts)]} />
         </>
       )}
     </Panel>

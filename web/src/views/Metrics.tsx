@@ -3,7 +3,7 @@
 import { useMemo } from 'preact/hooks';
 import type { History } from '../api/types';
 import { bytes, count, micros, percent, rate } from '../model/format';
-import { remembered, series, type Moment } from '../model/live';
+import { latest, remembered, series, type Moment } from '../model/live';
 import { useAsked } from '../parts/asked';
 import { Refusal, Select, Switch } from '../parts/basic';
 import { Chart } from '../parts/Chart';
@@ -52,7 +52,7 @@ export function Metrics() {
   const before = useMemo(() => (past.data ? remembered(past.data) : []), [past.data]);
   // What came live has all columns only since the stream is open.
   const since = live.value.moments.filter(({ nodes }) => Object.values(nodes).some((numbers) => 'cpu' in numbers));
-  const moments = hours ? before : [...before.filter(({ at }) => !since.length || at < since[0].at - 500), ...since];
+  const moments = hours ? before : latest([...before.filter(({ at }) => !since.length || at < since[0].at - 500), ...since], 600);
   const names = (overview.value?.nodes ?? []).map(({ name }) => ({ value: name, label: name }));
   return (
     <div class="stack">

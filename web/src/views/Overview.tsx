@@ -3,10 +3,11 @@
 import { useMemo } from 'preact/hooks';
 import type { Advice, Overview as Document, OverviewNode } from '../api/types';
 import { bytes, count, duration, listed, micros, percent, plural, rate, unknown } from '../model/format';
+import { latest } from '../model/live';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
 import { arcState, lists, ringOf } from '../model/ring';
-import { Bar, Command, Panel, Sign, stateMood, Table, type Column, type Mood } from '../parts/basic';
+import { Bar, Copyable, Panel, Sign, stateMood, Table, type Column, type Mood } from '../parts/basic';
 import { Ring } from '../ring/Ring';
 import { href } from '../router';
 import { live, overview, ring } from '../state';
@@ -40,6 +41,7 @@ function Arcs({ arcs }: { arcs: Document['arcs'] }) {
           </div>
         ))}
       </dl>
+      <p class="quiet">The keys are divided into {count(arcs.total)} partitions, called arcs.</p>
     </div>
   );
 }
@@ -126,14 +128,16 @@ function Owed({ hints, transfers, last_backup: backup }: Pick<Document, 'hints' 
   );
 }
 
-function Advisor({ advice }: { advice: Advice[] }) {
-  if (!advice.length) return null;
+/** One entry per fault: consequences of another entry are left out. Nodes quote the commands. */
+export function Advisor({ advice }: { advice: Advice[] }) {
+  const causes = advice.filter((entry) => !entry.caused_by);
+  if (!causes.length) return null;
   return (
     <ul class="advice" aria-label="Advice">
-      {advice.map((entry) => (
+      {causes.map((entry) => (
         <li key={entry.code + entry.text}>
           <Sign mood={moods[entry.severity]}>{entry.text}</Sign>
-          {entry.fix && <Command text={entry.fix} name="suggested command" />}
+          {entry.fix && <Copyable text={entry.fix} name="suggested command" />}
         </li>
       ))}
     </ul>
@@ -167,7 +171,7 @@ export function Overview() {
         <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
       </div>
       <SmallRing nodes={nodes} />
-      <Traffic moments={live.value.moments.slice(-300)} facts={live.value.facts} />
+      <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />
       <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} />}</Panel>
     </div>
   );

@@ -6,7 +6,8 @@ import type { KeyName } from '../api/types';
 import { read, readExactly, remove, write, type Attributes, type Found, type Version } from '../api/values';
 import { keyText, utf8, type Bytes } from '../model/bytes';
 import { bytes, clock, version as versionText } from '../model/format';
-import { differing, editableText, hex, indented, isText, lookOf, quoted, type Look } from '../model/value';
+import { operands } from '../model/shell';
+import { differing, editableText, hex, indented, isText, lookOf, type Look } from '../model/value';
 import { Act, Command, Panel, Refusal, Sign, Switch } from '../parts/basic';
 import { href } from '../router';
 import { may, mayKey, token } from '../session';
@@ -93,14 +94,12 @@ function summaryOf({ versions: [{ type, size, bytes: shown, modified, expires }]
 }
 
 function Commands({ name, context }: { name: KeyName; context: string }) {
-  const authorization = token && '-H "Authorization: Bearer $OURO_TOKEN" ';
-  // Control characters in a pasted command would act on the terminal.
-  const typable = name.key !== undefined && keyText(name) === name.key;
+  const authorization = token ? ['-H', { text: 'Authorization: Bearer ', variable: 'OURO_TOKEN' }] : [];
   return (
     <>
       <h3>Equivalent commands</h3>
-      <Command name="curl command" text={`curl ${authorization}${quoted(addressOf(keyPath('/v1/kv', name)).href)}`} />
-      {typable && <Command name="command" text={`ouro get ${[name.bucket, name.key!].some((word) => word.startsWith('-')) ? '-- ' : ''}${quoted(name.bucket)} ${quoted(name.key!)}`} />}
+      <Command name="curl command" words={['curl', ...authorization, addressOf(keyPath('/v1/kv', name)).href]} />
+      {name.key !== undefined && <Command name="command" words={['ouro', 'get', ...operands(name.bucket, name.key)]} />}
       {context && <details><summary>Context</summary><p>Send this as <code>Ouro-Context</code> with a write to replace the values shown.</p><code>{context}</code></details>}
     </>
   );

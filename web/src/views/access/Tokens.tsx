@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { del, post } from '../../api/client';
-import { Act, Command, Panel, Select, Sign, Table } from '../../parts/basic';
+import { Act, Copyable, Panel, Select, Sign, Table } from '../../parts/basic';
 import { identity } from '../../session';
 import { mayWrite } from '../../state';
 import { authPath, type Apply, type Token, type User } from './types';
@@ -26,7 +26,7 @@ function Issue({ users, apply }: { users: User[]; apply: Apply }) {
       {issued && (
         <div role="status" aria-label="New token">
           <Sign mood="warning">Copy the token of {issued.user} now. It cannot be shown again.</Sign> <button type="button" class="link" onClick={() => setIssued(null)}>Hide</button>
-          <Command name="token" text={issued.token} />
+          <Copyable name="token" text={issued.token} />
         </div>
       )}
     </div>

@@ -7,6 +7,7 @@
 #include "cluster/connectivity.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "node/bucket_sizes.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
@@ -229,6 +230,8 @@ void Shard::build_background(const kv::HintCollaborators& with) {
                                       parts_.self.node};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
   if (index != 0) return;  // a node needs the rest once
+  provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop.clock(), parts_.metadata,
+                                   parts_.self.node, *parts_.strong});
   closer = std::make_unique<kv::BootCloser>(leading);
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;

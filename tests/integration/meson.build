@@ -32,6 +32,8 @@ endforeach
 
 test('bounds_test', find_program('python3'), args: ['-B', files('bounds_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+test('dashboard_data_test', find_program('python3'), args: ['-B', files('dashboard_data_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
 test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)

@@ -35,6 +35,7 @@ net_units = {
     'http/http_handshakes.cpp',
     'http/http_response.cpp',
     'http/http_server.cpp',
+    'tls/authority_use.cpp',
     'tls/certificate_authority.cpp',
     'tls/openssl.cpp',
     'tls/san_pattern.cpp',

@@ -1,6 +1,7 @@
 #include "net/tls/tls_context.hpp"
 
 #include "base/check.hpp"
+#include "net/tls/authority_use.hpp"
 #include "net/tls/openssl.hpp"
 #include "net/tls/san_pattern.hpp"
 #include "runtime/time_text.hpp"
@@ -121,6 +122,11 @@ struct TlsContext::Impl {
   static int verify(X509_STORE_CTX* store, void* user) {
     const Impl& self = *static_cast<const Impl*>(user);
     if (X509_verify_cert(store) != 1) return 0;
+    if (self.use == TlsUse::http) {  // every node reports the CA of its own node certificate
+      const CertificateStack* const chain = X509_STORE_CTX_get0_chain(store);
+      self.authorities->note_client(sk_X509_value(chain, sk_X509_num(chain) - 1),
+                                    std::time(nullptr));
+    }
     if (self.use == TlsUse::http || self.is_node(X509_STORE_CTX_get0_chain(store))) return 1;
     X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
     return 0;
@@ -191,6 +197,7 @@ struct TlsContext::Impl {
       return bad_material(name + " does not allow server authentication (extended key usage)");
     key = openssl::key_fingerprint(leaf);
     validity = first_to_expire(*chain);
+    authorities = std::make_unique<AuthorityUse>(trusted(), *chain);
     return {};
   }
 
@@ -217,6 +224,7 @@ struct TlsContext::Impl {
   std::string trust;  // all that decides which certificates are accepted
   std::string key;
   Validity validity;
+  std::unique_ptr<AuthorityUse> authorities;
 };
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::create(TlsUse use,
@@ -243,13 +251,14 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::create(TlsUse use,
 TlsContext::TlsContext(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 TlsContext::~TlsContext() = default;
 
+TlsUse TlsContext::use() const { return impl_->use; }
+
 const std::string& TlsContext::key() const { return impl_->key; }
 
 Validity TlsContext::certificate_validity() const { return impl_->validity; }
 
 std::optional<Validity> TlsContext::ca_validity() const {
-  if (impl_->trusted().empty()) return std::nullopt;
-  return first_to_expire(impl_->trusted());
+  return impl_->authorities->validity(std::time(nullptr));
 }
 
 bool TlsContext::has_same_trust(const TlsContext& other) const {

@@ -59,9 +59,11 @@ class TlsContext {
   static Result<std::shared_ptr<const TlsContext>> create(TlsUse use, const TlsMaterial& material);
   ~TlsContext();
 
+  TlsUse use() const;
   /// The fingerprint of this side's key.
   const std::string& key() const;
-  /// Of the certificate that expires first in this side's chain, and among the trusted CAs.
+  /// Of the certificate that expires first in this side's chain, and among the CAs that are in
+  /// use (see authority_use.hpp).
   Validity certificate_validity() const;
   std::optional<Validity> ca_validity() const;
   /// Whether both accept the same certificates.

@@ -61,7 +61,10 @@ struct TlsSession::Transport {
 };
 
 TlsSession::TlsSession(std::shared_ptr<const TlsContext> context, TlsSide side)
-    : context_(std::move(context)), verified_with_(context_), ssl_(context_->new_connection()) {
+    : context_(std::move(context)),
+      verified_with_(context_),
+      ssl_(context_->new_connection()),
+      key_lifetime_(key_lifetime(context_->use())) {
   BIO* const bio = BIO_new(Transport::method());
   check(ssl_ != nullptr && bio != nullptr);
   BIO_set_data(bio, this);
@@ -138,11 +141,27 @@ std::size_t TlsSession::read(std::span<char> target) {
     }
     total += count;
   }
+  read_under_key_ += total;
   return total;
+}
+
+// OpenSSL never starts an update, so the other side is asked for one when it has sent too much. The
+// KeyUpdate message leaves with the next record, which keeps it in order with unsent ciphertext.
+void TlsSession::update_keys() {
+  if (state_ != State::open || SSL_version(ssl_) != TLS1_3_VERSION) return;
+  // The response to a request of the other side goes first.
+  if (SSL_get_key_update_type(ssl_) != SSL_KEY_UPDATE_NONE) return;
+  const bool both = read_under_key_ >= key_lifetime_;
+  if (SSL_key_update(ssl_, both ? SSL_KEY_UPDATE_REQUESTED : SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
+    return ERR_clear_error();  // a handshake message is half received; the next write tries again
+  written_under_key_ = 0;
+  if (both) read_under_key_ = 0;
 }
 
 void TlsSession::write(std::string_view plaintext) {
   if (state_ == State::failed || plaintext.empty()) return;
+  if (std::max(written_under_key_, read_under_key_) >= key_lifetime_) update_keys();
+  written_under_key_ += plaintext.size();
   std::size_t count = 0;
   if (SSL_write_ex(ssl_, plaintext.data(), plaintext.size(), &count) == 1) return;
   state_ = State::failed;

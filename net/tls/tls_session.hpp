@@ -21,6 +21,12 @@ class TlsSession {
   static constexpr std::size_t record_size = 16 << 10;  ///< The most plaintext in one record.
   /// The session fails if more ciphertext than this waits in output().
   static constexpr std::size_t output_max = 256 << 10;
+  /// TLS 1.3 updates the key of a direction after this much plaintext, far below the limit of
+  /// AES-GCM (RFC 8446, section 5.5). Clients get fewer updates, because early releases of OpenSSL
+  /// 1.1.1 accept only 32 on a connection.
+  static constexpr std::uint64_t key_lifetime(TlsUse use) {
+    return std::uint64_t{use == TlsUse::peer ? 64U : 1024U} << 20;
+  }
 
   enum class State : std::uint8_t {
     handshaking,
@@ -66,6 +72,7 @@ class TlsSession {
  private:
   struct Transport;  // OpenSSL's view of the two buffers
   void on_stall();
+  void update_keys();
 
   std::shared_ptr<const TlsContext> context_;
   std::shared_ptr<const TlsContext> verified_with_;
@@ -74,6 +81,9 @@ class TlsSession {
   bool starved_ = false;  // OpenSSL's last call stopped for lack of input
   bool heard_any_ = false;
   bool heard_tls_ = false;
+  const std::uint64_t key_lifetime_;
+  std::uint64_t written_under_key_ = 0;
+  std::uint64_t read_under_key_ = 0;  // since this side last requested an update
   std::string failure_;
   std::optional<TlsIdentity> identity_;
 

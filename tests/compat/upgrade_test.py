@@ -4,9 +4,11 @@
 The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
 """
 import pathlib
+import subprocess
 import unittest
 
 import servers
+import key_update_test
 from checked_load import STRICT, value_of
 from releases import V0_1_0, V0_2_0
 from rolling_cluster import FAILED, RollingCluster
@@ -160,6 +162,14 @@ class Upgrade010(Upgrade, unittest.TestCase):
         servers.raise_feature_level(self.nodes, self.new_level)
         servers.wait_until(lambda: admin.ask("GET", "/v1/auth/users").status == 200, "the token is enrolled")
         self.assert_nothing_is_lost()
+
+
+class KeyUpdates020(key_update_test.PeerKeyUpdates):
+    @classmethod
+    def setUpClass(cls):
+        script = pathlib.Path(__file__).with_name("build_release.sh")
+        cls.second_binary = subprocess.run([script, V0_2_0.version], stdout=subprocess.PIPE, text=True,
+                                           check=True).stdout.strip()
 
 
 class Upgrade020(Upgrade, unittest.TestCase):

@@ -52,6 +52,44 @@ bool mentions(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
+TEST_CASE("keys are updated in both directions while a record is half received") {
+  const TestCa ca;
+  Pair pair(context_of(TlsUse::peer, ca.material(ca.node("n1"))),
+            context_of(TlsUse::peer, ca.material(ca.node("n2"))));
+  REQUIRE(pair.is_open());
+  constexpr std::size_t record = TlsSession::record_size;
+  constexpr std::size_t overhead = 22, key_update = overhead + 5;
+  const std::string bulk(record, 'b');
+  std::size_t ciphertext = 0, plaintext = 0;
+  for (std::size_t sent = 0; sent < TlsSession::key_lifetime(TlsUse::peer); sent += record) {
+    pair.client.write(bulk);
+    ciphertext += pair.client.output().size() - overhead;
+    plaintext += deliver(pair.client, pair.server, record).size();
+  }
+  REQUIRE(ciphertext == plaintext);
+
+  pair.client.write("ping");
+  CHECK(pair.client.output().size() == key_update + overhead + 4);
+  const std::span<char> space = pair.server.input_space();
+  pair.server.received(pair.client.output().copy(space.data(), 10));
+  pair.client.sent(10);
+  std::string nothing(10, '\0');
+  REQUIRE(pair.server.read(nothing) == 0);
+
+  // The server has written nothing, but has read enough to request an update.
+  pair.server.write("pong");
+  CHECK(pair.server.output().size() == key_update + overhead + 4);
+  CHECK(deliver(pair.server, pair.client) == "pong");
+  CHECK(deliver(pair.client, pair.server) == "ping");
+  pair.client.write("again");
+  CHECK(pair.client.output().size() == key_update + overhead + 5);
+  CHECK(deliver(pair.client, pair.server) == "again");
+
+  pair.server.write("done");
+  CHECK(pair.server.output().size() == overhead + 4);
+  CHECK(deliver(pair.server, pair.client) == "done");
+}
+
 TEST_CASE("a star in a SAN pattern stays within one label or path segment") {
   constexpr SanType dns = SanType::dns, uri = SanType::uri;
   const std::initializer_list<std::tuple<const char*, SanType, std::string_view, bool>> cases{

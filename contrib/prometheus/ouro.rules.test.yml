@@ -101,6 +101,36 @@ tests:
               summary: n1 cannot reload its master keys and may not restart
               fix: See ouro encryption status, correct the key file or command, and run ouro config reload
 
+  - name: a lasting fault alerts, unless it has an alert of its own
+    interval: 1m
+    input_series:
+      - {series: 'ouro_node_fault{instance="n1",code="peer_key_rejected"}', values: "1x30"}
+      - {series: 'ouro_node_fault{instance="n1",code="certificate_expiring"}', values: "1x30"}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: OuroNodeFault}
+      - eval_time: 20m
+        alertname: OuroNodeFault
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1, code: peer_key_rejected}
+            exp_annotations:
+              summary: n1 reports the fault peer_key_rejected
+              fix: Run ouro doctor for the cause and the remedy
+
+  - name: a plain node alerts only among encrypted ones
+    interval: 1m
+    input_series:
+      - {series: 'ouro_encryption_enabled{job="mixed",instance="n1"}', values: "1x70"}
+      - {series: 'ouro_encryption_enabled{job="mixed",instance="n2"}', values: "0x70"}
+      - {series: 'ouro_encryption_enabled{job="plain",instance="n1"}', values: "0x70"}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: OuroEncryptionDiffers
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mixed, instance: n2}
+            exp_annotations:
+              summary: n2 stores plain text, although other nodes encrypt
+              fix: Restart it with a master key, and run ouro encryption rewrite
+
   - name: a rolling upgrade alerts only if it stalls
     interval: 4m
     input_series:

@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reload its master keys and may not restart"
           fix: "See ouro encryption status, correct the key file or command, and run ouro config reload"
+      - alert: OuroEncryptionDiffers
+        expr: ouro_encryption_enabled == 0 and on (job) max by (job) (ouro_encryption_enabled) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stores plain text, although other nodes encrypt"
+          fix: "Restart it with a master key, and run ouro encryption rewrite"
       - alert: OuroStorageRefusesWrites
         expr: ouro_storage_pressure_ratio >= 1
         for: 1m
@@ -124,6 +131,17 @@ groups:
         annotations:
           summary: "The p99 storage latency of writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           fix: "Check the disk's latency and utilization"
+
+  - name: ouro-faults
+    rules:
+      # Certificates and shards have more specific alerts.
+      - alert: OuroNodeFault
+        expr: ouro_node_fault{code!~"certificate_.*|shard_(unavailable|stopped|large)"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports the fault {{ $labels.code }}"
+          fix: "Run ouro doctor for the cause and the remedy"
 
   - name: ouro-tls
     rules:

@@ -116,6 +116,7 @@ api_units = {
     'monitoring/overview/advice.cpp',
     'monitoring/overview/arc_health.cpp',
     'monitoring/overview/lookout.cpp',
+    'monitoring/overview/node_advice.cpp',
     'monitoring/overview/overview_json.cpp',
     'monitoring/vitals/clock_watch.cpp',
     'monitoring/vitals/history.cpp',

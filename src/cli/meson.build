@@ -14,6 +14,7 @@ cli_units = {
     'otlp_json.cpp',
     'process.cpp',
     'process_budget.cpp',
+    'process_faults.cpp',
     'reload.cpp',
     'report.cpp',
     'secret_command.cpp',

@@ -53,11 +53,12 @@ ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limi
       "open_files_reserved={} watches_max={}",
       loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files),
       watches_max_);
-  if (limits.memory_bytes && memory_.process > *limits.memory_bytes)
-    spdlog::warn(
-        R"(msg="under load the node may exceed its cgroup memory limit" memory_bound_mib={} )"
-        R"(limit_mib={} fix="lower memory_mib or loops, or raise the limit")",
-        memory_.process >> 20, *limits.memory_bytes >> 20);
+  if (!limits.memory_bytes || memory_.process <= *limits.memory_bytes) return;
+  exceeded_memory_limit_ = limits.memory_bytes;
+  spdlog::warn(
+      R"(msg="under load the node may exceed its cgroup memory limit" memory_bound_mib={} )"
+      R"(limit_mib={} fix="lower memory_mib or loops, or raise the limit")",
+      memory_.process >> 20, *limits.memory_bytes >> 20);
 }
 
 void ProcessBudget::configure(net::HttpServerOptions& options) {

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ouro::cli {
@@ -38,6 +39,8 @@ class ProcessBudget {
 
   std::size_t loops() const { return loops_; }
   const node::MemoryPlan& memory() const { return memory_; }
+  /// The cgroup's memory limit in bytes, if the process may need more.
+  std::optional<std::uint64_t> exceeded_memory_limit() const { return exceeded_memory_limit_; }
 
   void configure(net::HttpServerOptions& options);
   Resources resources() const;
@@ -56,6 +59,7 @@ class ProcessBudget {
   const ByteSemaphore bodies_;
   const std::size_t watches_max_;
   const ByteSemaphore waiting_;
+  std::optional<std::uint64_t> exceeded_memory_limit_;
   Rejections for_files_;
   Rejections for_connections_;
 };

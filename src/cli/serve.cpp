@@ -10,6 +10,7 @@
 #include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/process_budget.hpp"
+#include "cli/process_faults.hpp"
 #include "cli/reload.hpp"
 #include "cli/report.hpp"
 #include "cli/service_manager.hpp"
@@ -98,25 +99,6 @@ node::NodeConfig node_config(const Config& config) {
   end_process(status ? done : failed);
 }
 
-/// Name, zone and weight are wishes of a new node. After that the cluster decides, and a
-/// configuration that says something else would be believed.
-void tell_overruled(const cluster::Node& wish, const std::string& name, const cluster::Seat* seat) {
-  const auto tell = [](std::string_view setting, const auto& configured, const auto& is,
-                       std::string_view how) {
-    spdlog::warn(
-        "msg=\"setting ignored: the cluster metadata has a different value\" setting={} "
-        "configured=\"{}\" is=\"{}\" how_to_change=\"{}\"",
-        setting, configured, is, how);
-  };
-  const cluster::Node usual;
-  if (!wish.name.empty() && wish.name != name) tell("name", wish.name, name, "join as a new node");
-  if (seat == nullptr) return;
-  if (wish.zone != usual.zone && wish.zone != seat->zone)
-    tell("zone", wish.zone, seat->zone, "ouro cluster zone");
-  if (wish.weight != usual.weight && wish.weight != seat->weight)
-    tell("weight", wish.weight, seat->weight, "ouro cluster weight");
-}
-
 void print_now(const std::string& line) {
   print_status(fmt::format("ouro {}: {}", api::version(), line));
 }
@@ -125,7 +107,8 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager)
+      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager,
+      ProcessFaults& faults)
       : command_(command),
         config_(std::move(config)),
         world_(world),
@@ -134,6 +117,7 @@ class Run {
         budget_(budget),
         tls_(tls),
         manager_(manager),
+        faults_(faults),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -158,6 +142,7 @@ class Run {
     Reload outcome;
     if (read) {
       outcome = take_over(config_, *read);
+      faults_.reloaded(outcome);
       config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration reloaded\" {}", reload_text(outcome));
@@ -165,6 +150,7 @@ class Run {
       if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
     } else {
       outcome.error = read.error().message;
+      faults_.reloaded(outcome);
       spdlog::warn(
           "msg=\"configuration reload failed; the previous settings remain in effect\" why=\"{}\"",
           outcome.error);
@@ -339,7 +325,6 @@ class Run {
                     self.peer_port, config_.data_dir);
     print_now(serving);
     manager_.serving(serving);
-    tell_overruled(self, name, cluster::seat(*state, identity.node));
     const auto status = cluster::status(*state, identity.node);
     if (!status || *status != cluster::MemberStatus::staged) return;
     spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}", name);
@@ -354,6 +339,7 @@ class Run {
   ProcessBudget& budget_;
   const TlsService& tls_;
   ServiceManager& manager_;
+  ProcessFaults& faults_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
   std::vector<std::unique_ptr<net::HttpServer>> servers_;
@@ -379,6 +365,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   options.peer_port = config.node().peer_port;
   net::IoWorld world(options);
   SpanExport spans;
+  ProcessFaults faults(config, budget, **tls, spans);
   Run* running = nullptr;
   const auto must_end = [&running, &world](Error why) {
     if (why.code != ErrorCode::closed || running == nullptr) leave(std::move(why));
@@ -387,6 +374,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   };
   node::NodeConfig told = node_config(config);
   told.spans = &spans;
+  told.faults = [&faults] { return faults.current(); };
   told.machine_boot = net::monotonic_clock_id();
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);
@@ -407,7 +395,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   (*node)->start();
   bool abandoned = false;
   {
-    Run run(command, config, world, **node, spans, budget, **tls, manager);
+    Run run(command, config, world, **node, spans, budget, **tls, manager, faults);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     manager.storage_opened();

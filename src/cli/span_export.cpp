@@ -73,6 +73,7 @@ void SpanExport::send_to(Collector collector, std::uint32_t every) {
   const std::lock_guard lock(mutex_);
   one_in = every;
   wanted = !collector.host.empty();
+  if (collector != collector_) failures_.clear();
   collector_ = std::move(collector);
   changed_.notify_one();
 }
@@ -153,13 +154,18 @@ std::optional<std::chrono::seconds> SpanExport::send(const std::vector<Span>& ba
     if (rejected > 0 || !partial.message.empty())
       spdlog::warn(R"(msg="the trace collector reports a partial success" rejected={} why="{}")",
                    rejected, partial.message);
+    if (rejected > 0)
+      failures_.note("the collector rejects spans", std::chrono::steady_clock::now());
+    else
+      failures_.clear();
     dropped.add(rejected);
     sent.add(batch.size() - rejected);
     return std::nullopt;
   }
+  const std::string why = answer ? "status " + std::to_string(status) : answer.error().message;
+  failures_.note(why, std::chrono::steady_clock::now());
   spdlog::warn("msg=\"cannot export traces to the collector\" collector={}:{} why=\"{}\"",
-               collector.host, collector.port,
-               answer ? "status " + std::to_string(status) : answer.error().message);
+               collector.host, collector.port, why);
   // Only these say that the same may be taken later.
   const bool later = !answer || status == 429 || status == 502 || status == 503 || status == 504;
   if (!later) {

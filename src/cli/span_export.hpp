@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "cli/repeated_failure.hpp"
 #include "net/http/http_client.hpp"
 #include "runtime/trace.hpp"
 
@@ -58,6 +59,11 @@ class SpanExport final : public SpanSink {
 
   void take(Span span) override;
 
+  /// Why the collector takes no spans, if that has lasted.
+  std::optional<std::string> lasting_failure(RepeatedFailure::Time now) const {
+    return failures_.lasting(now);
+  }
+
  private:
   void run();
   void fill(std::vector<Span>& batch);
@@ -65,7 +71,8 @@ class SpanExport final : public SpanSink {
                                            const Collector& collector, const std::string& node);
 
   const std::chrono::milliseconds interval_;
-  net::HttpClient client_;  // of the export thread
+  net::HttpClient client_;                              // of the export thread
+  RepeatedFailure failures_{std::chrono::minutes(15)};  // longer than any Retry-After
   std::mutex mutex_;
   std::condition_variable changed_;
   Collector collector_;

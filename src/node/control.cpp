@@ -266,12 +266,12 @@ void Control::look_who_asks(const cluster::Register& asker) {
 // would find nothing.
 void Control::turned_away(const PeerIdentity& caller) {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
-  const bool founded_now = parts_.first_run && parts_.config.founding.has_value() &&
-                           parts_.world.control().clock().now() < begun_ + founding_noticed;
+  turned_away_at_ = parts_.world.control().clock().now();
+  const bool founder = parts_.first_run && parts_.config.founding.has_value();
   // Others have joined: then it is what it claims to be.
   if (refused_ || !state || state->next_node != NodeId(2)) return;
   refused_ = true;
-  if (!founded_now) {
+  if (!founder || *turned_away_at_ >= begun_ + founding_noticed) {
     spdlog::warn(
         "msg=\"a node of another cluster expects one of its members at this address\" node={} "
         "cluster={:016x}",

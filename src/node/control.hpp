@@ -20,10 +20,12 @@
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 
 namespace ouro::node {
 
@@ -69,6 +71,14 @@ class Control final : private PeerHandler {
   /// Open once this run is registered.
   const kv::Fence& fence() const { return fence_; }
   const IdentityMonitor& monitor() const { return monitor_; }
+  NodeId self() const { return parts_.identity.node; }
+  /// The fingerprint of the TLS key for new connections; empty without TLS.
+  std::string peer_key() const { return parts_.world.control().peers().own_key(); }
+  /// Whether a member of some cluster was turned away lately. Members redial every second or two.
+  bool turns_away_members() const {
+    return turned_away_at_ &&
+           parts_.world.control().clock().now() - *turned_away_at_ < std::chrono::seconds(5);
+  }
 
  private:
   struct Departed {
@@ -133,6 +143,7 @@ class Control final : private PeerHandler {
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
+  std::optional<Instant> turned_away_at_;
   bool refused_ = false;     // this run was, or somebody was told that it is none of theirs
   bool checked_ = false;     // the check at the start has passed
   std::uint32_t level_ = 0;  // the feature level of the last state that was adopted

@@ -19,6 +19,7 @@ node_units = {
     'request_log.cpp',
     'scrub.cpp',
     'self_check.cpp',
+    'standing_faults.cpp',
     'storage.cpp',
     'bootstrap/bootstrapper.cpp',
     'bootstrap/founding_record.cpp',

@@ -22,6 +22,7 @@
 #include "node/scrub.hpp"
 #include "node/self_check.hpp"
 #include "node/shard.hpp"
+#include "node/standing_faults.hpp"
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
@@ -346,7 +347,7 @@ class Node::Impl {
 
   SelfSigns self_signs() {
     const raft::GroupStatus group = control_->metadata().group().status();
-    SelfSigns signs;
+    SelfSigns signs{standing_conditions(*control_, config_, access_->control(), shards_)};
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;

@@ -1,6 +1,7 @@
 // One node, put together.
 #pragma once
 
+#include "api/http/node_fault.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "cluster/administration.hpp"
@@ -95,6 +96,8 @@ struct NodeConfig {
   std::size_t scrub_bytes_per_second = std::size_t{8} << 20;
   /// What the process uses and its disk has left. Called from any thread.
   std::function<Resources()> resources = [] { return Resources(); };
+  /// The current faults of the process, which the node reports with its own. On the control loop.
+  std::function<std::vector<api::NodeFault>()> faults{};
   /// The most that background work moves, for each event loop: arcs from other nodes, hints,
   /// repairs. Clients' requests slow it down further. 0: as fast as they allow.
   std::size_t transfer_bytes_per_second = std::size_t{32} << 20;

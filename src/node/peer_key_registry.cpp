@@ -5,6 +5,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -43,8 +44,9 @@ bool PeerKeyRegistry::is_stale() const {
   if (recording_ || key.empty()) return false;
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state || state->feature_level < node_keys_level) return false;
-  const auto recorded = state->node_keys.find(self_);
-  return recorded == state->node_keys.end() || recorded->second != key;
+  // Another node's key cannot be recorded; the node reports that as a fault.
+  return std::ranges::none_of(state->node_keys,
+                              [&key](const auto& entry) { return entry.second == key; });
 }
 
 Task<void> PeerKeyRegistry::record_own_key() {

@@ -73,7 +73,22 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
                       .blocks_serving = starting_,
                       .transient = true});
   faults.insert(faults.end(), signs.shard_faults.begin(), signs.shard_faults.end());
+  add_conditions(signs.conditions, now, faults);
   return faults;
+}
+
+void FaultDetector::add_conditions(const std::vector<Condition>& conditions, Instant now,
+                                   std::vector<api::NodeFault>& faults) {
+  first_look_ = first_look_.value_or(now);
+  const std::map<std::string, Instant> before = std::exchange(condition_since_, {});
+  for (const auto& [fault, report] : conditions) {
+    const std::string key = fmt::format("{} {}", fault.code, fault.fix);
+    const auto known = before.find(key);
+    const Instant since = condition_since_[key] = known != before.end() ? known->second : now;
+    if (report == Condition::Report::if_lasting && now - since < metadata_grace) continue;
+    if (report == Condition::Report::if_since_start && since != *first_look_) continue;
+    faults.push_back(fault);
+  }
 }
 
 SelfCheck::SelfCheck(Loop& loop, Readiness& readiness, std::function<SelfSigns()> signs)

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,11 +18,23 @@
 
 namespace ouro::node {
 
+/// A fault that exists at this moment, and the rule for reporting it.
+struct Condition {
+  enum class Report : std::uint8_t {
+    at_once,
+    if_lasting,      ///< It is normal for a few seconds.
+    if_since_start,  ///< It is deliberate if it arises later.
+  };
+  api::NodeFault fault;
+  Report report = Report::at_once;
+};
+
 /// What a node can see of itself without asking any other.
 struct SelfSigns {
-  std::string metadata_stopped;  ///< Why the metadata log has stopped for good; empty: it runs.
-  std::string foreign_peer;      ///< Describes a node of another founding that was met lately.
-  bool forgot = false;           ///< See raft::GroupStatus.
+  std::vector<Condition> conditions{};
+  std::string metadata_stopped{};  ///< Why the metadata log has stopped for good; empty: it runs.
+  std::string foreign_peer{};      ///< Describes a node of another founding that was met lately.
+  bool forgot = false;             ///< See raft::GroupStatus.
   bool registered = true;
   bool catching_up = false;                    ///< With a reachable co-owner, since the start.
   Epoch epoch = 0;                             ///< Applied here.
@@ -46,7 +59,12 @@ class FaultDetector {
   bool starting() const { return starting_ || awaits_shards_; }
 
  private:
+  void add_conditions(const std::vector<Condition>& conditions, Instant now,
+                      std::vector<api::NodeFault>& faults);
+
   Instant started_;
+  std::optional<Instant> first_look_;
+  std::map<std::string, Instant> condition_since_;  // by code and fix
   bool starting_ = true;
   bool awaits_shards_ = false;
   Epoch epoch_ = 0;

@@ -301,6 +301,7 @@ Task<void> Shard::beat() {
     const Instant now = loop.clock().now();
     statistics.loop_lag.record(now - due);
     source.expire();
+    data_faults.look(scrub.scrubbed(), former_keys ? former_keys->retaining() : std::string());
     store->load().turn(now);
     if (now < next_minute) continue;
     next_minute += minute;

@@ -35,6 +35,7 @@
 #include "kv/store.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
 #include "kv/transfer/transfer_source.hpp"
+#include "node/data_faults.hpp"
 #include "node/dispatcher.hpp"
 #include "node/readiness.hpp"
 #include "node/request_log.hpp"
@@ -129,6 +130,7 @@ class Shard {
   RequestLog request_log;
   Tracer tracer;
   std::atomic<Instant> pulse;  ///< When the loop last came to its timer. Any thread reads it.
+  DataFaults data_faults;
   kv::HomeStore home;
   kv::TransferSource source;
   kv::ForegroundGovernor governor;

@@ -63,9 +63,75 @@ TEST_CASE("broken links are named with their relay, and counted beyond ten") {
   CHECK(said(situation, "link_broken")
             .text.starts_with("the link between n1 and n3 is broken, so n2"));
   CHECK(judge(situation, advise(situation)).status == "degraded");
-  situation.broken_links.resize(12, situation.broken_links.front());
+  for (int i = 0; i < 11; ++i)
+    situation.broken_links.push_back({"a" + std::to_string(i), "b" + std::to_string(i), "n2"});
   CHECK(advise(situation).size() == 11);
   CHECK(said(situation, "links_unlisted").text.ends_with(": 2"));
+}
+
+TEST_CASE("a node that is cut off from several others is one piece of advice") {
+  Situation situation = healthy();
+  situation.broken_links = {{"n1", "n4", "n3"}, {"n2", "n4", "n3"}};
+  REQUIRE(advise(situation).size() == 1);
+  CHECK(
+      said(situation, "link_broken").text.starts_with("the link between n4 and each of n1 and n2"));
+}
+
+TEST_CASE("a fault of several nodes is stated once, and different causes stay apart") {
+  Situation situation = healthy();
+  for (NodeSituation& node : situation.nodes) {
+    node.faults = {{"same", "has it", "fix"},
+                   {"other", "fails at " + node.name, "fix"},
+                   {"shard_unavailable", "misses shard " + node.name, "fix"}};
+    node.disk_free = 0.1;
+  }
+  CHECK(advise(situation).size() == 6);
+  CHECK(said(situation, "same").text == "each of n1, n2 and n3 has it");
+  CHECK(said(situation, "shard_unavailable").text == "n1 misses shard n1; likewise n2 and n3");
+  situation.nodes.resize(20, situation.nodes.back());
+  CHECK(said(situation, "same").text.ends_with("n3 and 15 more has it"));
+}
+
+TEST_CASE("what follows from a node being down is marked as its consequence") {
+  Situation situation = healthy();
+  situation.nodes[0].faults = {{.code = "shard_degraded",
+                                .text = "reports that n3 is behind",
+                                .fix = "fix",
+                                .transient = true,
+                                .about = "n3"}};
+  situation.hints = 1;
+  situation.oldest_hint = 2h;
+  situation.nodes[1].silent_for = 5s;
+  CHECK(said(situation, "shard_degraded").caused_by.empty());
+  CHECK(said(situation, "hints_old").caused_by.empty());
+  situation.nodes[2].silent_for = 5s;
+  CHECK(said(situation, "shard_degraded").caused_by == "node_down");
+  CHECK(said(situation, "node_down").text.starts_with("each of n2 and n3 has been unreachable"));
+  situation.nodes[2].silent_for = 2h;
+  CHECK(said(situation, "shard_degraded").caused_by == "node_silent");
+  CHECK(said(situation, "hints_old").caused_by == "node_silent");
+}
+
+TEST_CASE("an advisory fault leaves the cluster healthy") {
+  Situation situation = healthy();
+  situation.nodes[0].faults = {{.code = "note", .text = "has it", .fix = "fix", .advisory = true}};
+  CHECK(said(situation, "note").text == "n1 has it");
+  CHECK(judge(situation, advise(situation)).status == "healthy");
+}
+
+TEST_CASE("a node's name is one word of a command, and never an option") {
+  Situation situation = healthy();
+  NodeSituation& node = situation.nodes[0];
+  node.name = "-a;b";
+  node.silent_for = 1h;
+  node.disk_free = 0;
+  node.storage_problem = "full";
+  CHECK(said(situation, "node_silent").fix == "ouro cluster replace --with NEW_NODE -- '-a;b'");
+  CHECK(said(situation, "disk_low").fix == "ouro cluster weight -- '-a;b' WEIGHT");
+  CHECK(said(situation, "storage_failed").fix == "ouro node logs --level warn -- '-a;b'");
+  node.name = "$(a)";
+  node.lost = true;
+  CHECK(said(situation, "node_lost").fix == "ouro cluster leave '$(a)'");
 }
 
 TEST_CASE("a change that cannot finish is to be aborted") {

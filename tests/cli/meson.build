@@ -14,6 +14,7 @@ suites += {'cli': [
     'process_budget_test.cpp',
     'recover_report_test.cpp',
     'reload_test.cpp',
+    'repeated_failure_test.cpp',
     'settings_test.cpp',
     'span_export_test.cpp',
     'traces_test.cpp',

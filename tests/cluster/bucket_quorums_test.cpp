@@ -68,7 +68,7 @@ TEST_CASE("quorums that need a node that is down are found") {
 
 TEST_CASE("the command that lowers a default quorum has the body that the route takes") {
   const UnmetQuorum defaults{"", "w", 3, 2};
-  CHECK(lowering_command(defaults).ends_with(R"(/v1/buckets -d '{"defaults":{"w":2}}')"));
+  CHECK(lowering_command(defaults).ends_with(R"(api PUT /v1/buckets '{"defaults":{"w":2}}')"));
 }
 
 TEST_CASE("only the first of many oversized quorums are listed") {

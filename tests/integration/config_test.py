@@ -71,14 +71,14 @@ class Reload(unittest.TestCase):
         self.assertEqual(self.setting("log_level"), "debug")
 
     def test_what_only_the_cluster_can_change_is_not_ignored_in_silence(self):
-        self.assertNotIn("setting ignored", self.log())
+        self.assertNotIn("setting_ignored", self.log())
         self.process.kill()
         self.process.wait()
         self.write(weight=3, zone="b")
         self.start()
-        cluster.wait_until(lambda: self.log().count("how_to_change=") >= 2, 10, "the log is written")
-        self.assertIn('setting=weight configured="3" is="1" how_to_change="ouro cluster weight"', self.log())
-        self.assertIn('setting=zone configured="b"', self.log())
+        cluster.wait_until(lambda: self.log().count("code=setting_ignored") >= 2, 10, "the log is written")
+        self.assertIn("weight = 3, because the cluster has 1", self.log())
+        self.assertIn("zone = b", self.log())
 
     def test_a_file_that_is_wrong_changes_nothing(self):
         (self.directory / "ouro.toml").write_text('log_level = "loud"\n')

@@ -22,6 +22,11 @@ endforeach
 test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+foreach name : ['doctor', 'key_update']
+  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
+    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+endforeach
+
 # Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])

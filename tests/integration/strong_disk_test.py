@@ -57,7 +57,7 @@ class StrongDiskTest(unittest.TestCase):
         directories = {member["name"]: pathlib.Path(member["data_dir"]) for member in demo.state()["members"]}
         for name, pattern in ("n2", "strong/*.sst"), ("n3", "strong/manifest-*"):
             demo.kill(name)
-            self.wait_for_finding(node, "shard_degraded")
+            wait_until(lambda: "shard_degraded" in findings(node), 60, "the shards miss the node")
             corrupt(max(directories[name].glob(pattern), key=lambda path: path.stat().st_size))
             demo.start_node(name)
             wait_until(lambda: metric(demo.node(name), 'ouro_shard_snapshots_total{direction="received"}') > 0

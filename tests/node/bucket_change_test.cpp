@@ -1,11 +1,13 @@
 // A live bucket gets other replicas and quorums, or loses all its keys.
 #include "sim/run.hpp"
+#include "tests/node/restore_faults.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 
 namespace ouro::node::bucket_change_test {
 namespace {
@@ -255,8 +257,16 @@ TEST_CASE("a key that turns up in a bucket which does not take it is kept until 
   c.world.network().heal();
   c.world.scheduler().run_for(60s);
   CHECK(c.get(n1, 1) == "none or many");
+  RestoreFaults client(c.world, 1);
+  const auto is_reported = [&client] {
+    const HttpResponse overview = client.http_get(n1, "/v1/overview");
+    return overview.body.view().find("keys_retained") != std::string_view::npos;
+  };
+  CHECK(is_reported());
   REQUIRE(c.configure(n1, R"({"n":2})") == 200);
   CHECK(c.world.wait(60s, [&] { return c.get(n1, 1) == "too long"; }));
+  c.world.scheduler().run_for(5s);
+  CHECK_FALSE(is_reported());
 }
 
 TEST_CASE("a bucket stays where it is while the only node that knows of its key is cut off") {

@@ -39,6 +39,7 @@ suites += {'node': [
     'repair_test.cpp',
     'scale_test.cpp',
     'scrub_test.cpp',
+    'standing_faults_test.cpp',
     'trace_test.cpp',
     'write_terms_test.cpp',
     'write_order_test.cpp',

@@ -79,6 +79,7 @@ void add_reload(CLI::App& group, Chosen& chosen) {
       "  ouro config reload               all nodes; lists settings that need a restart\n"
       "  ouro config reload n2");
   reload.add_option("NODE", arguments->name, "Node to reload; all nodes by default");
+  arguments->reach.timeout_ms = 30'000;  // nodes wait for each other's key commands
   add_reach(reload, arguments->reach);
   on_chosen(reload, chosen, [arguments] {
     std::string target = "/v1/config/reload";

@@ -1,4 +1,5 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
+#include "api/monitoring/overview/advice_words.hpp"
 #include "cli/commands/access_commands.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
@@ -38,11 +39,47 @@ struct DoctorArguments {
   bool with_keys = false;
 };
 
-void look_at_encryption(client::Client& client, const Reach& reach, Findings& findings) {
+bool has_advice(const Json& overview, std::string_view code) {
+  return std::ranges::any_of(overview.value("advice", Json::array()), [code](const Json& advice) {
+    return advice.value("code", "") == code;
+  });
+}
+
+/// Joins findings that differ only in the name of the node with which they begin.
+void merge_nodes(const Json& overview, Findings& findings) {
+  struct Shared {
+    Finding finding;  // without the name
+    std::vector<std::string> nodes;
+  };
+  std::vector<Shared> all;
+  const Json nodes = overview.value("nodes", Json::array());
+  for (Finding& finding : findings) {
+    std::string node;
+    for (const Json& each : nodes)
+      if (std::string name = each.value("name", "");
+          name.size() > node.size() && finding.what.starts_with(name + " "))
+        node = std::move(name);
+    finding.what.erase(0, node.size());
+    auto same = std::ranges::find_if(all, [&finding](const Shared& shared) {
+      return shared.finding.grade == finding.grade && shared.finding.what == finding.what &&
+             shared.finding.fix == finding.fix;
+    });
+    if (same == all.end()) same = all.insert(same, {std::move(finding), {}});
+    if (!node.empty()) same->nodes.push_back(std::move(node));
+  }
+  findings.clear();
+  for (Shared& shared : all) {
+    shared.finding.what.insert(0, api::each_of(shared.nodes));
+    findings.push_back(std::move(shared.finding));
+  }
+}
+
+void look_at_encryption(client::Client& client, const Reach& reach, const Json& overview,
+                        Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/encryption"});
   if (!answer || !answer->ok()) return;  // an older node has no such route
-  for (const EncryptionFinding& found :
-       encryption_findings(Json::parse(answer->body, nullptr, false)))
+  for (const EncryptionFinding& found : encryption_findings(
+           Json::parse(answer->body, nullptr, false), has_advice(overview, "master_key_missing")))
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
@@ -56,9 +93,7 @@ void look_at_access(client::Client& client, const Reach& reach, Findings& findin
 /// A recent backup. An old one is in the cluster's advice.
 void look_at_backup(const Json& overview, Findings& findings) {
   const Json backup = overview.value("last_backup", Json());
-  if (!backup.is_object()) return;
-  for (const Json& advice : overview.value("advice", Json::array()))
-    if (advice.value("code", "") == "backup_old") return;
+  if (!backup.is_object() || has_advice(overview, "backup_old")) return;
   findings.push_back({Grade::fine, fmt::format("the last backup, to {}, finished {} ago",
                                                escaped(backup.value("destination", "")),
                                                duration_text(backup.value("age_seconds", 0.0)))});
@@ -73,7 +108,8 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
       findings.push_back({Grade::problem, "no access to the cluster: " + why, hint});
     else
       findings.push_back({Grade::problem, "no node responded: " + why,
-                          "start a node, or pass --node to connect to another"});
+                          "start a node, or pass --node to connect to another; a node that runs "
+                          "but has not joined its cluster yet logs what it waits for"});
     return;
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
@@ -82,12 +118,14 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
   if (health.value("status", "") == "healthy")
     findings.push_back({Grade::fine, health.value("sentence", "the cluster is healthy")});
   for (const Json& advice : overview.value("advice", Json::array()))
-    findings.push_back(
-        {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
-         advice.value("text", ""), advice.value("fix", "")});
+    if (!advice.contains("caused_by"))
+      findings.push_back(
+          {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
+           advice.value("text", ""), advice.value("fix", "")});
   look_at_backup(overview, findings);
   look_at_access(client, reach, findings);
-  look_at_encryption(client, reach, findings);
+  look_at_encryption(client, reach, overview, findings);
+  merge_nodes(overview, findings);
 }
 
 void look_at_limits(Findings& findings) {
@@ -148,8 +186,9 @@ int doctor(const DoctorArguments& arguments) {
     const std::string grade = names.at(static_cast<std::size_t>(finding.grade));
     document.push_back({{"grade", grade}, {"what", finding.what}, {"fix", finding.fix}});
     if (arguments.reach.json) continue;
-    fmt::print("{}{}{}\n", state_word(grade), std::string(9 - grade.size(), ' '), finding.what);
-    if (!finding.fix.empty()) fmt::print("         {}\n", finding.fix);
+    fmt::print("{}{}{}\n", state_word(grade), std::string(9 - grade.size(), ' '),
+               escaped(finding.what));
+    if (!finding.fix.empty()) fmt::print("         {}\n", escaped(finding.fix));
   }
   if (arguments.reach.json) fmt::print("{}\n", document.dump(2));
   return findings.front().grade == Grade::problem ? failed : done;

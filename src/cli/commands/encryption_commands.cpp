@@ -1,5 +1,6 @@
 #include "cli/commands/encryption_commands.hpp"
 
+#include "api/monitoring/overview/advice_words.hpp"
 #include "base/keyring.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -14,6 +15,7 @@
 #include <chrono>
 #include <filesystem>
 #include <memory>
+#include <set>
 
 namespace ouro::cli {
 namespace {
@@ -210,30 +212,54 @@ void add_master_key_flags(CLI::App& command, std::string& key_file, std::string&
       ->excludes(file);
 }
 
-std::vector<EncryptionFinding> encryption_findings(const Json& document) {
+std::vector<EncryptionFinding> encryption_findings(const Json& document, bool plain_reported) {
   std::vector<EncryptionFinding> findings;
   const Json nodes = document.is_object() ? document.value("nodes", Json::array()) : Json::array();
-  const bool any_encrypts =
-      std::ranges::any_of(nodes, [](const Json& node) { return node.value("enabled", false); });
+  std::vector<std::string> plain, outdated;
+  std::set<std::string> active_keys;
+  std::uint64_t outdated_bytes = 0;
   for (const Json& node : nodes) {
     if (node.value("stale", false)) continue;
     const std::string name = node.value("node", "");
-    if (const std::string error = node.value("key_error", ""); !error.empty())
-      findings.push_back(
-          {fmt::format("{} cannot reload its master keys, and may not restart: {}", name, error),
-           "correct the key file or command, then run ouro config reload"});
-    if (any_encrypts && !node.value("enabled", false))
-      findings.push_back({name + " does not encrypt its files, although other nodes do",
-                          "restart it with --encryption-key-file"});
-    if (node.value("outdated_files", 0) > 0 && node.value("rewrite", "") != "running")
-      findings.push_back(
-          {fmt::format("{} has {} in files that are plain or under an old master key", name,
-                       size_text(node.at("outdated_bytes").get<std::uint64_t>())),
-           "ouro encryption rewrite " + name});
+    const std::string key_error = node.value("key_error", "");
+    if (!key_error.empty())
+      findings.push_back({fmt::format("{} cannot reload its master keys, and may not restart: {}",
+                                      name, key_error),
+                          "correct the key file or command, then run ouro config reload"});
+    if (const std::string error = node.value("scan_error", ""); !error.empty())
+      findings.push_back({fmt::format("{} cannot tell which keys its files use: {}", name, error),
+                          "correct or remove that file, then run ouro encryption status"});
+    if (node.value("enabled", false))
+      active_keys.insert(node.value("active_key", ""));
+    else
+      plain.push_back(name);
+    if (node.value("outdated_files", 0) == 0 || node.value("rewrite", "") == "running") continue;
+    if (const std::string error = node.value("rewrite_error", "");
+        !error.empty() && error != key_error) {
+      findings.push_back({fmt::format("{} could not rewrite its outdated files: {}", name, error),
+                          api::command_on({"ouro", "encryption", "rewrite"}, name)});
+      continue;
+    }
+    outdated.push_back(name);
+    outdated_bytes += node.at("outdated_bytes").get<std::uint64_t>();
   }
-  if (any_encrypts && findings.empty())
-    findings.push_back({"every responding node encrypts at rest", ""});
-  return findings;
+  if (!active_keys.empty() && !plain.empty() && !plain_reported)
+    findings.push_back(
+        {api::each_of(plain) + " does not encrypt its files, although other nodes do",
+         "restart it with --encryption-key-file"});
+  if (!outdated.empty())
+    findings.push_back({fmt::format("{} {} {} in files that are plain or under an old master key",
+                                    api::name_list(outdated), outdated.size() == 1 ? "has" : "have",
+                                    size_text(outdated_bytes)),
+                        outdated.size() == 1
+                            ? api::command_on({"ouro", "encryption", "rewrite"}, outdated.front())
+                            : "ouro encryption rewrite"});
+  if (active_keys.empty() || !plain.empty() || !findings.empty()) return findings;
+  std::string summary = "every responding node encrypts at rest";
+  if (active_keys.size() > 1)
+    summary +=
+        fmt::format(", with {} different master keys: keep a copy of each", active_keys.size());
+  return {{summary, ""}};
 }
 
 }  // namespace ouro::cli

@@ -17,7 +17,8 @@ struct EncryptionFinding {
   std::string what;
   std::string fix;  ///< Empty if nothing is wrong.
 };
-/// What `ouro doctor` reports about the response of GET /v1/encryption.
-std::vector<EncryptionFinding> encryption_findings(const Json& document);
+/// What `ouro doctor` reports about the response of GET /v1/encryption. `plain_reported`: the
+/// cluster's advice already names a node that lacks its master key.
+std::vector<EncryptionFinding> encryption_findings(const Json& document, bool plain_reported);
 
 }  // namespace ouro::cli

@@ -1,4 +1,5 @@
 // `ouro security`: creates a cluster's CA and first credentials, and issues certificates. Offline.
+#include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
@@ -11,6 +12,7 @@ namespace {
 
 struct SecurityArguments {
   std::string dir = "./ouro-security";
+  std::string secrets_from;
   std::string name;
   std::vector<std::string> hosts;
   int days = 0;
@@ -36,32 +38,48 @@ int run_security_init(const SecurityArguments& arguments) {
   const std::string ca_key = directory.file(security_files::ca_key);
   const std::string token = directory.file(security_files::admin_token);
   const std::string master_key = directory.file(security_files::master_key);
-  return report_security_files(
-      arguments, directory.initialize(arguments.lifetime()),
-      {{"ca_file", ca},
-       {"ca_key_file", ca_key},
-       {"admin_token_file", token},
-       {"master_key_file", master_key}},
-      aligned({{"FILE", "PURPOSE"},
-               {ca, "clients verify nodes with it (--ca-file)"},
-               {ca_key, "signs certificates; keep it off the nodes"},
-               {token, "the first admin token (--token-file)"},
-               {master_key, "encrypts data at rest; keep a copy in a safe place"}}) +
-          "\nNext, for each node: ouro security node NAME --host ADDRESS --dir " + arguments.dir);
+  const Status created = directory.initialize(arguments.lifetime(), arguments.secrets_from);
+  Json files{{"ca_file", ca}, {"ca_key_file", ca_key}};
+  std::vector<std::vector<std::string>> rows{{"FILE", "PURPOSE"},
+                                             {ca, "clients verify nodes with it (--ca-file)"},
+                                             {ca_key, "signs certificates; keep it off the nodes"}};
+  const bool is_new = arguments.secrets_from.empty();
+  if (path_is_taken(token)) {
+    files["admin_token_file"] = token;
+    rows.push_back({token, is_new ? "the first admin token (--token-file)" : "copied"});
+  }
+  if (path_is_taken(master_key)) {
+    files["master_key_file"] = master_key;
+    rows.push_back(
+        {master_key, is_new ? "encrypts data at rest; keep a copy in a safe place" : "copied"});
+  }
+  const char* const caveat =
+      is_new ? "\nThe token and the key are for a new cluster. To replace the CA of an existing "
+               "one, use --secrets-from."
+             : "";
+  return report_security_files(arguments, created, files,
+                               aligned(rows) + caveat + "\nNext, for each node: " +
+                                   shell_command({"ouro", "security", "node", "NAME", "--host",
+                                                  "ADDRESS", "--dir", arguments.dir}));
 }
 
 int run_security_node(const SecurityArguments& arguments) {
   const SecurityDirectory directory(arguments.dir);
   const std::string target = directory.node_dir(arguments.name);
+  const bool renews = directory.has_node(arguments.name);
   const char* const next =
-      directory.has_node(arguments.name)
-          ? "Copy node.crt, node.key and ca.crt to the node. It reloads them without a restart."
-          : "Copy the directory to the node, and start it with ouro serve --security-dir DIR.";
-  return report_security_files(
-      arguments, directory.issue_node(arguments.name, arguments.hosts, arguments.lifetime()),
-      {{"security_dir", target}},
-      fmt::format("Wrote a new key and certificate for {} to {}\n{}", arguments.name, target,
-                  next));
+      renews ? "Copy node.crt, node.key and ca.crt to the node. It reloads them without a restart."
+             : "Copy the directory to the node, and start it with ouro serve --security-dir DIR.";
+  const Status issued = directory.issue_node(arguments.name, arguments.hosts, arguments.lifetime());
+  if (issued && !renews &&
+      !path_is_taken(SecurityDirectory(target).file(security_files::master_key)))
+    say(
+        fmt::format("warning: there is no {}, so a new node will not encrypt its data: copy the "
+                    "master key to {}, or set encryption_key_command",
+                    directory.file(security_files::master_key), target));
+  return report_security_files(arguments, issued, {{"security_dir", target}},
+                               fmt::format("Wrote a new key and certificate for {} to {}\n{}",
+                                           arguments.name, target, next));
 }
 
 int run_security_client(const SecurityArguments& arguments) {
@@ -103,8 +121,12 @@ void add_security(CLI::App& app, Chosen& chosen) {
 
   CLI::App& init =
       add_command(group, "init", "Create the CA, the first admin token and a master key",
-                  "  ouro security init --dir prod-security");
-  add_security_options(init, chosen, ca_lifetime_default, run_security_init);
+                  "  ouro security init --dir prod-security\n"
+                  "  ouro security init --dir new --secrets-from prod-security    replace its CA");
+  const auto of_init = add_security_options(init, chosen, ca_lifetime_default, run_security_init);
+  init.add_option("--secrets-from", of_init->secrets_from,
+                  "Directory of the CA to replace; its admin token and master key are kept")
+      ->type_name("DIR");
 
   CLI::App& node = add_command(group, "node", "Issue or renew the certificate of a node",
                                "  ouro security node n1 --host 10.0.0.1 --host n1.example.com");

@@ -55,6 +55,21 @@ Status copy_secret_if_absent(const std::string& from, const std::string& to) {
   return net::write_credential_file(to, *secret, FileAccess::owner);
 }
 
+Status create_secrets(const SecurityDirectory& directory) {
+  net::SystemRandom random;
+  const Status written = net::write_credential_file(directory.file(security_files::master_key),
+                                                    generate_key_file(random), FileAccess::owner);
+  return written ? write_admin_token(directory.file(security_files::admin_token)) : written;
+}
+
+Status copy_secrets(const SecurityDirectory& from, const SecurityDirectory& to) {
+  Status copied;
+  for (const std::string_view name : {security_files::master_key, security_files::admin_token,
+                                      security_files::admin_token_digest})
+    if (copied) copied = copy_secret_if_absent(from.file(name), to.file(name));
+  return copied;
+}
+
 }  // namespace
 
 Status write_admin_token(const std::string& path) {
@@ -79,19 +94,21 @@ bool SecurityDirectory::has_node(const std::string& node) const {
   return path_is_taken(SecurityDirectory(node_dir(node)).file(security_files::node_certificate));
 }
 
-Status SecurityDirectory::initialize(std::chrono::days lifetime) const {
+Status SecurityDirectory::initialize(std::chrono::days lifetime,
+                                     const std::string& predecessor) const {
   namespace files = security_files;
   if (path_.empty()) return Error{ErrorCode::invalid_argument, "the directory's name is empty"};
+  const SecurityDirectory old(predecessor);
+  if (!predecessor.empty() && !old.is_initialized())
+    return Error{ErrorCode::not_found, "there is no " + old.file(files::ca_certificate) +
+                                           ": name the directory of the CA to replace"};
   if (const Status made = make_private_directories(path_); !made) return made.error();
   for (const std::string_view name :
        {files::ca_certificate, files::ca_key, files::admin_token, files::master_key})
     if (path_is_taken(file(name)))
       return Error{ErrorCode::exists,
                    file(name) + " exists, and nothing was changed: choose another --dir"};
-  net::SystemRandom random;
-  Status written = net::write_credential_file(file(files::master_key), generate_key_file(random),
-                                              FileAccess::owner);
-  if (written) written = write_admin_token(file(files::admin_token));
+  Status written = predecessor.empty() ? create_secrets(*this) : copy_secrets(old, *this);
   if (!written) return written;
   return write_pair(net::create_authority(lifetime), file(files::ca_certificate),
                     file(files::ca_key));

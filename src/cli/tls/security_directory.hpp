@@ -41,7 +41,9 @@ class SecurityDirectory {
   bool has_node(const std::string& node) const;
 
   /// Creates the CA, the admin token and a master key. Error exists if any of them is there.
-  Status initialize(std::chrono::days lifetime) const;
+  /// With `predecessor`, the directory of the CA that this one replaces, the token and the key are
+  /// copied from there if it has them, and never created.
+  Status initialize(std::chrono::days lifetime, const std::string& predecessor = {}) const;
 
   /// Writes a new key and certificate, and the CA's certificate, to node_dir(). The first time it
   /// also copies the admin token's digest and the master key; a renewal leaves those alone.

@@ -49,6 +49,7 @@ class TlsPort {
   TlsPort(net::TlsUse use, TlsMode mode) : use_(use), mode_(mode) {}
 
   net::TlsEndpoint* endpoint() const { return endpoint_.get(); }
+  const RepeatedFailure& failures() const { return failures_; }
 
   /// Puts the files to use if they differ from those in use.
   Status load(const Config& config) {
@@ -82,8 +83,9 @@ class TlsPort {
  private:
   const char* name() const { return use_ == net::TlsUse::http ? "http" : "peer"; }
 
-  net::TlsEndpoint::FailureObserver failure_logger() const {
-    return [port = name()](const std::string& address, const std::string& why) {
+  net::TlsEndpoint::FailureObserver failure_logger() {
+    return [this, port = name()](const std::string& address, const std::string& why) {
+      if (use_ == net::TlsUse::peer) failures_.note(why, std::chrono::steady_clock::now());
       spdlog::warn(R"(msg="TLS handshake with {} failed" address={} why={:?})",
                    std::string_view(port) == "http" ? "a client" : "a node", address, why);
     };
@@ -92,7 +94,8 @@ class TlsPort {
   const net::TlsUse use_;
   const TlsMode mode_;
   net::TlsMaterial in_use_;
-  std::unique_ptr<net::TlsEndpoint> endpoint_;  // set by the first load()
+  RepeatedFailure failures_{std::chrono::seconds(15)};  // nodes retry every few seconds
+  std::unique_ptr<net::TlsEndpoint> endpoint_;          // set by the first load()
 };
 
 }  // namespace
@@ -157,6 +160,10 @@ TlsService::~TlsService() {
 
 net::TlsEndpoint* TlsService::http() const { return impl_->http.endpoint(); }
 net::TlsEndpoint* TlsService::peers() const { return impl_->peers.endpoint(); }
+
+std::optional<std::string> TlsService::failing_peer_handshakes(RepeatedFailure::Time now) const {
+  return impl_->peers.failures().lasting(now);
+}
 
 Resources::Tls TlsService::report() const {
   Resources::Tls tls;

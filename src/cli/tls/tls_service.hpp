@@ -3,9 +3,12 @@
 
 #include "base/result.hpp"
 #include "cli/config.hpp"
+#include "cli/repeated_failure.hpp"
 #include "runtime/resources.hpp"
 
 #include <memory>
+#include <optional>
+#include <string>
 
 namespace ouro::net {
 class TlsEndpoint;
@@ -29,6 +32,8 @@ class TlsService {
   net::TlsEndpoint* peers() const;
 
   Resources::Tls report() const;
+  /// Why handshakes on the peer port fail, if that has lasted.
+  std::optional<std::string> failing_peer_handshakes(RepeatedFailure::Time now) const;
 
  private:
   struct Impl;

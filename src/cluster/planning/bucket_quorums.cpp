@@ -1,5 +1,6 @@
 #include "cluster/planning/bucket_quorums.hpp"
 
+#include "base/shell_words.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
@@ -105,11 +106,11 @@ std::string lowering_command(const UnmetQuorum& quorum) {
   const std::string property(quorum.property);
   const std::string value = std::to_string(quorum.available);
   if (quorum.bucket.empty())
-    return "curl -X PUT http://HOST:PORT/v1/buckets -d '{\"defaults\":{\"" + property +
-           "\":" + value + "}}'";
-  // Bucket names need no quoting: they have letters, digits, dots, dashes and underscores only.
-  return std::string("ouro bucket set ") + (quorum.bucket.starts_with('-') ? "-- " : "") +
-         quorum.bucket + " " + property + "=" + value;
+    return shell_command({"ouro", "api", "PUT", "/v1/buckets",
+                          R"({"defaults":{")" + property + "\":" + value + "}}"});
+  std::vector<std::string> words{"ouro", "bucket", "set", quorum.bucket, property + "=" + value};
+  if (quorum.bucket.starts_with('-')) words.insert(words.begin() + 3, "--");
+  return shell_command(words);
 }
 
 }  // namespace ouro::cluster

@@ -58,11 +58,13 @@ bool FormerKeys::may_exist(const cluster::View& view) {
 
 Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view) {
   Status all;
+  rejecting_.clear();
   for (const auto& bucket : view->parts().buckets) {
     if (bucket.second.former == 0) continue;
     const Status moved = co_await move_bucket(view, bucket.first);
     if (!moved) all = moved;
   }
+  if (all || !rejecting_.empty()) retaining_ = rejecting_;
   co_return all;
 }
 
@@ -110,6 +112,7 @@ Task<Status> FormerKeys::move_key(const Key& key) {
     if (written) continue;
     if (written.error().retryable) co_return Error{ErrorCode::busy, written.error().detail};
     parts_.refused(key.name, written.error());
+    rejecting_ = key.name.bucket;
     co_return Status();
   }
   LocalWrite removal;  // anti-entropy spreads it

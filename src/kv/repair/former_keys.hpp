@@ -38,6 +38,8 @@ class FormerKeys {
   /// that view it must have got all that members had: else it would bring back what was deleted.
   /// Error: not all could be moved now; to call it again is safe.
   Task<Status> move_all(std::shared_ptr<const cluster::View> view);
+  /// A bucket that rejected a key in the last move_all(); empty if none did.
+  const std::string& retaining() const { return retaining_; }
   /// What is under way ends soon.
   void close() { closing_ = true; }
 
@@ -48,6 +50,8 @@ class FormerKeys {
   Task<Outcome<void>> write_anew(const Key& key, const Sibling& value);
 
   Parts parts_;
+  std::string retaining_;
+  std::string rejecting_;  // in the move_all() that is under way
   bool closing_ = false;
 };
 

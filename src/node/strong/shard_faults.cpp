@@ -1,12 +1,13 @@
 #include "node/strong/shard_faults.hpp"
 
+#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/reported_fault.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
-#include <string_view>
+#include <map>
 
 namespace ouro::node {
 namespace {
@@ -18,7 +19,7 @@ struct ShardFaultKind {
   bool transient;
 };
 
-constexpr std::array<ShardFaultKind, 5> shard_fault_kinds{{
+constexpr std::array<ShardFaultKind, 4> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -26,14 +27,34 @@ constexpr std::array<ShardFaultKind, 5> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
-    {"shard_degraded", "down or behind in",
-     [](const strong::ReplicaReport& replica) { return replica.missing_voters > 0; }, true},
     {"shard_large", "has more than 4 GiB in",
      [](const strong::ReplicaReport& replica) {
        return replica.bytes > strong::shard_bytes_warning;
      },
      false},
 }};
+
+std::string shards_command(const strong::ReplicaReport& replica) {
+  return api::command_on({"ouro", "bucket", "shards"}, replica.bucket);
+}
+
+// One fault for each voter, so that the reports of all leaders about it can be merged.
+void add_missing_voters(const strong::Report& report, std::vector<api::NodeFault>& faults) {
+  std::map<std::string, std::vector<const strong::ReplicaReport*>> missed_in;
+  for (const strong::ReplicaReport& replica : report.replicas)
+    for (const std::string& name : replica.missing_names) missed_in[name].push_back(&replica);
+  for (const auto& [name, replicas] : missed_in) {
+    const strong::ReplicaReport& first = *replicas.front();
+    std::string text = fmt::format("{}{} is down or behind in shard {} of bucket {}",
+                                   api::about_another_node, name, first.shard, first.bucket);
+    if (replicas.size() > 1) text += fmt::format(" (and {} more)", replicas.size() - 1);
+    faults.push_back({.code = "shard_degraded",
+                      .text = text,
+                      .fix = shards_command(first),
+                      .transient = true,
+                      .about = name});
+  }
+}
 
 }  // namespace
 
@@ -47,16 +68,12 @@ std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std
     if (first == report.replicas.end()) continue;
     std::string text =
         fmt::format("{} shard {} of bucket {}", kind.text, first->shard, first->bucket);
-    if (std::string_view(kind.code) == "shard_degraded")
-      text = fmt::format("{}{} {} {}", api::about_another_node,
-                         fmt::join(first->missing_names, " and "),
-                         first->missing_names.size() == 1 ? "is" : "are", text);
     if (const auto count = std::ranges::count_if(report.replicas, kind.applies); count > 1)
       text += fmt::format(" (and {} more)", count - 1);
     if (!first->problem.empty()) text.append(": ").append(first->problem);
-    faults.push_back(
-        {kind.code, text, "ouro bucket shards " + first->bucket, false, kind.transient});
+    faults.push_back({kind.code, text, shards_command(*first), false, kind.transient});
   }
+  add_missing_voters(report, faults);
   return faults;
 }
 

@@ -33,7 +33,9 @@ Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
     co_return refused("no_such_route", "this node has no /v1/" + request.name, call.asked);
   const std::string only = request.parameter("node");
   std::erase_if(request.parameters, [](const auto& entry) { return entry.first == "node"; });
-  std::vector<NodeDocument> nodes = co_await documents->of_all(request, only);
+  const Duration patience =
+      request.name == "reload" ? NodeDocuments::reload_time : NodeDocuments::peer_time;
+  std::vector<NodeDocument> nodes = co_await documents->of_all(request, only, patience);
   if (nodes.empty())
     co_return refused("unknown_node", "there is no node named \"" + only + "\" in this cluster",
                       call.asked);

@@ -91,10 +91,10 @@ Task<void> NodeDocuments::ask(cluster::Node node, DocumentRequest request, Insta
   answers->send(std::move(document));
 }
 
-Task<std::vector<NodeDocument>> NodeDocuments::of_all(DocumentRequest request,
-                                                      std::string only) const {
+Task<std::vector<NodeDocument>> NodeDocuments::of_all(DocumentRequest request, std::string only,
+                                                      Duration patience) const {
   const auto answers = std::make_shared<Answers>(parts_.loop.clock());
-  const Instant deadline = parts_.loop.clock().now() + peer_time;
+  const Instant deadline = parts_.loop.clock().now() + patience;
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   std::vector<NodeDocument> documents;
   std::size_t awaited = 0;

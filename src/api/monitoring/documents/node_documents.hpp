@@ -31,6 +31,8 @@ using DocumentProvider = std::function<Task<std::string>(DocumentRequest)>;
 class NodeDocuments {
  public:
   static constexpr Duration peer_time = std::chrono::milliseconds(500);
+  /// A reload may run a key command for 10 s, and wait for the metadata leader.
+  static constexpr Duration reload_time = std::chrono::seconds(20);
 
   struct Parts {
     Loop& loop;
@@ -51,9 +53,10 @@ class NodeDocuments {
   /// What this node says. Error not_found: it has no document of that name.
   Task<Result<std::string>> own(DocumentRequest request) const;
 
-  /// What all members say, in the order of the view; complete after peer_time, with whoever did not
-  /// answer marked. `only`: ask this node alone.
-  Task<std::vector<NodeDocument>> of_all(DocumentRequest request, std::string only = {}) const;
+  /// What all members say, in the order of the view; complete after `patience`, with those that did
+  /// not respond marked. `only`: ask this node alone.
+  Task<std::vector<NodeDocument>> of_all(DocumentRequest request, std::string only = {},
+                                         Duration patience = peer_time) const;
 
   static bool takes(std::uint16_t kind);
   /// To a peer's request for which takes() is true.

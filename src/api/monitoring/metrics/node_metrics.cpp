@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 
 namespace ouro::api {
@@ -22,6 +23,11 @@ void write_identity(Exposition& out, const Instruments& instruments, const Vital
   const cluster::Node* const self = view->node(instruments.self);
   out.gauge("ouro_node_info", "Name and zone of this node; always 1.");
   if (self != nullptr) out.sample(1, {{"node", self->name}, {"zone", self->zone}});
+  std::set<std::string> codes;
+  for (const NodeFault& fault : vitals.faults)
+    if (!fault.transient) codes.insert(fault.code);
+  out.gauge("ouro_node_fault", "1 for each lasting fault that this node reports to ouro doctor.");
+  for (const std::string& code : codes) out.sample(1, {{"code", code}});
 }
 
 void write_cluster(Exposition& out, const Instruments& instruments) {
@@ -90,7 +96,7 @@ void write_hints(Exposition& out, const Instruments& instruments, const Vitals& 
 
 static void write_tls(Exposition& out, const Resources::Tls& tls) {
   out.gauge("ouro_tls_certificate_expiry_timestamp_seconds",
-            "End of a certificate's validity; of several in one file, the earliest.");
+            "End of a certificate's validity; of several in use in one file, the earliest.");
   for (const Resources::Certificate& certificate : tls.certificates)
     out.sample(static_cast<double>(certificate.not_after), {{"certificate", certificate.use}});
   out.gauge("ouro_tls_certificate_start_timestamp_seconds",

@@ -1,26 +1,23 @@
 #include "api/monitoring/overview/advice.hpp"
 
-#include "api/monitoring/overview/reported_fault.hpp"
+#include "api/monitoring/overview/advice_words.hpp"
+#include "api/monitoring/overview/node_advice.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <set>
-#include <span>
 
 namespace ouro::api {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration silent_long = 10min;
 constexpr Duration hint_old = 1h;
 /// Allows for weekly backups. The alert OuroBackupOld has the same threshold.
 constexpr Duration backup_old = std::chrono::days(8);
 constexpr Duration clock_off = 500ms;
-constexpr double disk_low = 0.15, disk_nearly_full = 0.05;
 constexpr double load_high = 1.25, load_low = 0.75;
 constexpr std::size_t broken_links_listed = 10;
 
@@ -55,13 +52,11 @@ class Rules {
     buckets();
     change();
     links();
+    absences();
+    for (Advice& advice : node_advice(now_)) found_.push_back(std::move(advice));
     for (const NodeSituation& node : now_.nodes) {
-      presence(node);
-      storage(node);
-      faults(node);
       clock(node);
       load(node);
-      limits(node);
     }
     hints();
     backup();
@@ -100,13 +95,7 @@ class Rules {
               "{}, but the replica count is {}, so its {} are rejected: lower it or add nodes",
               describe(quorum), quorum.available, requests_of(quorum)),
           lowering_command(quorum));
-    for (const cluster::UnmetQuorum& quorum : now_.unreachable_quorums.listed)
-      say(Severity::critical, "bucket_quorum_unavailable",
-          fmt::format("{}, but for some keys the number of available replicas is {}, so their {} "
-                      "fail: start the "
-                      "nodes that are down",
-                      describe(quorum), quorum.available, requests_of(quorum)),
-          "ouro cluster status");
+    unreachable_quorums();
     const std::size_t unlisted =
         now_.oversized_quorums.count - now_.oversized_quorums.listed.size() +
         now_.unreachable_quorums.count - now_.unreachable_quorums.listed.size();
@@ -114,6 +103,25 @@ class Rules {
       say(Severity::critical, "bucket_quorums_unlisted",
           fmt::format("further bucket quorums that cannot be met: {}", unlisted),
           "ouro bucket list");
+    if (unlisted > 0 && now_.oversized_quorums.count == now_.oversized_quorums.listed.size())
+      found_.back().caused_by = "bucket_quorum_unavailable";
+  }
+
+  void unreachable_quorums() {
+    const cluster::UnmetQuorums& all = now_.unreachable_quorums;
+    if (all.listed.empty()) return;
+    const cluster::UnmetQuorum& first = all.listed.front();
+    std::string others;
+    for (std::size_t i = 1; i < all.listed.size(); ++i)
+      others += (i == 1 ? ". The same applies where " : ", ") + describe(all.listed[i]);
+    if (all.count > all.listed.size())
+      others += fmt::format(" (and {} more)", all.count - all.listed.size());
+    say(Severity::critical, "bucket_quorum_unavailable",
+        fmt::format("{}, but for some keys the number of available replicas is {}, so their {} "
+                    "fail: start the nodes that are down{}",
+                    describe(first), first.available, requests_of(first), others),
+        "ouro cluster status");
+    if (now_.arcs.unavailable > 0) found_.back().caused_by = "arcs_unavailable";
   }
 
   static std::string_view requests_of(const cluster::UnmetQuorum& quorum) {
@@ -125,79 +133,70 @@ class Rules {
       say(Severity::critical, "change_stuck",
           "the topology change cannot finish: all new replicas of some arcs were declared lost",
           "ouro cluster abort");
-    for (const std::string& node : now_.change_waits_for)
-      say(Severity::warning, "change_waits",
-          fmt::format("the topology change waits for {}, which is down: start it, declare it lost, "
-                      "or abort the change",
-                      node),
-          "ouro cluster status");
+    if (now_.change_waits_for.empty()) return;
+    say(Severity::warning, "change_waits",
+        fmt::format("the topology change waits for {}, which is down: start it, declare it lost, "
+                    "or abort the change",
+                    each_of(now_.change_waits_for)),
+        "ouro cluster status");
   }
 
+  // A node that is cut off from several others has one fault, so the node with the most broken
+  // links goes first and takes all of them.
   void links() {
-    const std::size_t listed = std::min(now_.broken_links.size(), broken_links_listed);
-    for (const BrokenLink& link : std::span(now_.broken_links).first(listed))
+    std::vector<BrokenLink> left = now_.broken_links;
+    for (std::size_t listed = 0; listed < broken_links_listed && !left.empty(); ++listed) {
+      std::map<std::string, std::vector<std::string>> cut_off_from;
+      for (const BrokenLink& link : left) {
+        cut_off_from[link.first].push_back(link.second);
+        cut_off_from[link.second].push_back(link.first);
+      }
+      const auto worst = std::ranges::max_element(
+          cut_off_from, {}, [](const auto& entry) { return entry.second.size(); });
+      const std::string& node = worst->first;
+      const auto touches = [&node](const BrokenLink& link) {
+        return link.first == node || link.second == node;
+      };
       say(Severity::warning, "link_broken",
           fmt::format("the link between {} and {} is broken, so {} relays their requests: check "
                       "the firewall, routes and certificates for the peer port, in both directions",
-                      link.first, link.second, link.via),
+                      node, each_of(worst->second),
+                      worst->second.size() == 1 ? std::ranges::find_if(left, touches)->via
+                                                : "another node"),
           "ouro cluster status");
-    if (now_.broken_links.size() > listed)
-      say(Severity::warning, "links_unlisted",
-          fmt::format("further broken links: {}", now_.broken_links.size() - listed),
+      std::erase_if(left, touches);
+    }
+    if (!left.empty())
+      say(Severity::warning, "links_unlisted", fmt::format("further broken links: {}", left.size()),
           "ouro api GET /v1/overview");
   }
 
-  void faults(const NodeSituation& node) {
-    for (const NodeFault& fault : node.faults) {
-      if (fault.transient && fault.blocks_serving) continue;  // the first seconds of a start
-      // A node with a corrupt file stays ready, but some of its reads fail.
-      const bool critical = fault.blocks_serving || fault.code == "storage_corrupt" ||
-                            fault.code == "certificate_expired";
-      const Severity lasting = critical ? Severity::critical : Severity::warning;
-      const std::string text = fault.text.starts_with(about_another_node)
-                                   ? fault.text.substr(about_another_node.size())
-                                   : node.name + " " + fault.text;
-      say(fault.transient ? Severity::info : lasting, fault.code, text, fault.fix);
+  void absences() {
+    std::vector<std::string> down;
+    Duration shortest = silent_long;
+    for (const NodeSituation& node : now_.nodes) {
+      if (node.lost) {
+        if (now_.changing) continue;
+        say(Severity::warning, "node_lost",
+            fmt::format("{} was declared lost and is still a member: remove or replace it",
+                        node.name),
+            command_on({"ouro", "cluster", node.status == "staged" ? "unstage" : "leave"},
+                       node.name));
+      } else if (node.silent_for && *node.silent_for >= silent_long) {
+        say(Severity::warning, "node_silent",
+            fmt::format("{} has been down for {}: restart it, or replace it with another node",
+                        node.name, words(*node.silent_for)),
+            command_on({"ouro", "cluster", "replace"}, node.name, {"--with", "NEW_NODE"}));
+      } else if (node.silent_for) {
+        down.push_back(node.name);
+        shortest = std::min(shortest, *node.silent_for);
+      }
     }
-  }
-
-  void presence(const NodeSituation& node) {
-    if (node.lost) {
-      if (now_.changing) return;
-      say(Severity::warning, "node_lost",
-          fmt::format("{} was declared lost and is still a member: remove or replace it",
-                      node.name),
-          node.status == "staged" ? fmt::format("ouro cluster unstage {}", node.name)
-                                  : fmt::format("ouro cluster leave {}", node.name));
-    } else if (node.silent_for && *node.silent_for >= silent_long) {
-      say(Severity::warning, "node_silent",
-          fmt::format("{} has been down for {}: restart it, or replace it with another node",
-                      node.name, words(*node.silent_for)),
-          fmt::format("ouro cluster replace {} --with NEW_NODE", node.name));
-    } else if (node.silent_for) {
-      say(Severity::warning, "node_down",
-          fmt::format("{} has been unreachable for {}: other nodes store its writes as hints",
-                      node.name, words(*node.silent_for)),
-          "ouro cluster status");
-    } else if (node.slow) {
-      say(Severity::info, "node_slow", fmt::format("{} responds slowly", node.name),
-          "ouro cluster status");
-    }
-  }
-
-  void storage(const NodeSituation& node) {
-    if (!node.storage_problem.empty())
-      say(Severity::critical, "storage_failed",
-          fmt::format("{} rejects writes: {}", node.name, node.storage_problem),
-          node.storage_remedy.empty() ? fmt::format("ouro node logs {} --level warn", node.name)
-                                      : node.storage_remedy);
-    if (node.disk_free >= disk_low) return;
-    const bool urgent = node.disk_free < disk_nearly_full;
-    say(urgent ? Severity::critical : Severity::warning, "disk_low",
-        fmt::format(
-            "{} has {:.0f} % of its disk free: free disk space, add a node, or lower its weight",
-            node.name, node.disk_free * 100),
-        fmt::format("ouro cluster weight {} WEIGHT", node.name));
+    if (down.empty()) return;
+    say(Severity::warning, "node_down",
+        fmt::format("{} has been unreachable for {}: other nodes store its writes as hints",
+                    each_of(down), words(shortest)),
+        "ouro cluster status");
   }
 
   void clock(const NodeSituation& node) {
@@ -211,25 +210,6 @@ class Rules {
             node.name, std::chrono::duration<double>(off).count(),
             ahead > 0ns ? "ahead" : "behind"),
         "timedatectl set-ntp true");
-  }
-
-  void limits(const NodeSituation& node) {
-    const NodeSituation::Limits& has = node.limits;
-    const std::uint64_t usable = has.open_files_max - has.open_files_reserved;
-    if (has.rejects_for_files || has.open_files > usable - usable / 10)
-      say(Severity::warning, "open_files_low",
-          fmt::format("{} {} client connections: it has {} of {} open files, and {} are reserved "
-                      "for storage and peers. Close idle clients or raise the limit "
-                      "(LimitNOFILE= in a systemd unit)",
-                      node.name, has.rejects_for_files ? "has rejected" : "will soon reject",
-                      has.open_files, has.open_files_max, has.open_files_reserved),
-          fmt::format("prlimit --nofile={} --pid PID", 4 * has.open_files_max));
-    if (has.rejects_for_connections)
-      say(Severity::warning, "connection_limit",
-          fmt::format("{} has rejected client connections because an event loop is at its "
-                      "connection limit: close idle clients, or restart it with more loops",
-                      node.name),
-          "ouro serve --loops N");
   }
 
   // While a change runs the shares are on their way to where they should be.
@@ -254,10 +234,14 @@ class Rules {
       say(Severity::warning, "hints_paused",
           fmt::format("hint delivery is paused; pending hints: {}", now_.hints),
           "ouro hints resume");
-    else if (now_.oldest_hint >= hint_old)
-      say(Severity::warning, "hints_old",
-          fmt::format("the oldest hint has been pending for {}", words(now_.oldest_hint)),
-          "ouro hints list");
+    if (now_.hints_paused || now_.oldest_hint < hint_old) return;
+    say(Severity::warning, "hints_old",
+        fmt::format("the oldest hint has been pending for {}", words(now_.oldest_hint)),
+        "ouro hints list");
+    if (std::ranges::any_of(now_.nodes, [](const NodeSituation& node) {
+          return !node.lost && node.silent_for >= hint_old;
+        }))
+      found_.back().caused_by = "node_silent";
   }
 
   // Only information, because the cluster is not degraded: scripts wait for the status "healthy".

@@ -9,6 +9,7 @@
 #include "cluster/planning/bucket_quorums.hpp"
 #include "runtime/clock.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,7 +25,13 @@ struct Advice {
   std::string code;  ///< Never changes its meaning.
   std::string text;  ///< A sentence.
   std::string fix;   ///< A command line that mends it or shows more.
+  /// The code of other advice, at least as severe, whose remedy also ends this. Such advice is kept
+  /// for programs, and not shown to people.
+  std::string caused_by{};
 };
+
+/// After so long a node that is down may have to be replaced.
+constexpr Duration silent_long = std::chrono::minutes(10);
 
 /// What is known of one member. What is not known is absent, and no rule speaks of it.
 struct NodeSituation {

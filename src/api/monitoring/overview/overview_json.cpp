@@ -3,6 +3,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
+#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -41,7 +42,8 @@ std::vector<NodeFault> faults_in(const Json& vitals) {
     if (fault.is_object())
       faults.push_back({text_at(fault, "code"), text_at(fault, "text"), text_at(fault, "fix"),
                         fault.value("blocks_serving", Json(false)) == true,
-                        fault.value("transient", Json(false)) == true});
+                        fault.value("transient", Json(false)) == true,
+                        fault.value("advisory", Json(false)) == true, text_at(fault, "about")});
   return faults;
 }
 
@@ -148,7 +150,7 @@ class Overview {
                                   .text = "is down, and the new node " + other.name +
                                           " has its address: if its data is gone, declare it lost "
                                           "and replace it with that node",
-                                  .fix = "ouro cluster lost " + down.name});
+                                  .fix = command_on({"ouro", "cluster", "lost"}, down.name)});
     }
   }
 
@@ -201,6 +203,13 @@ class Overview {
     if (stale) entry["error"] = error.empty() ? "its response is malformed" : error;
     for (const char* member : told_by_node)
       entry[member] = !stale && vitals.contains(member) ? vitals[member] : Json();
+    // A timeout may be load, but a node that is up should accept connections on every lane.
+    if (stale && error == "unreachable" && !situation.silent_for)
+      situation.faults.push_back({.code = "node_rejects_requests",
+                                  .text = "is up, but requests to it fail, so its own faults are "
+                                          "unknown: run ouro doctor against it, and read the log",
+                                  .fix = "ouro node logs --level warn",
+                                  .advisory = true});
     if (stale) return;
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
@@ -275,11 +284,13 @@ class Overview {
 
   static Json advice_entries(const std::vector<Advice>& advice) {
     Json entries = Json::array();
-    for (const Advice& one : advice)
+    for (const Advice& one : advice) {
       entries.push_back({{"severity", name(one.severity)},
                          {"code", one.code},
                          {"text", one.text},
                          {"fix", one.fix}});
+      if (!one.caused_by.empty()) entries.back()["caused_by"] = one.caused_by;
+    }
     return entries;
   }
 

@@ -43,7 +43,9 @@ Json faults_entry(const Vitals& vitals) {
                       {"text", fault.text},
                       {"fix", fault.fix},
                       {"blocks_serving", fault.blocks_serving},
-                      {"transient", fault.transient}});
+                      {"transient", fault.transient},
+                      {"advisory", fault.advisory},
+                      {"about", fault.about}});
   return faults;
 }
 

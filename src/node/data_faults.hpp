@@ -1,0 +1,56 @@
+// The faults that background work finds in the keys of one event loop.
+#pragma once
+
+#include "api/http/node_fault.hpp"
+#include "base/published.hpp"
+#include "kv/repair/desk.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::node {
+
+/// look() is for that loop; current() is for any thread. The texts name no keys, because users who
+/// may see none can read them.
+class DataFaults {
+ public:
+  /// `retaining` is a bucket that rejects keys of its former generation, or empty.
+  void look(const kv::ScrubReport& scrub, const std::string& retaining) {
+    if (std::exchange(differences_, scrub.differences) != scrub.differences)
+      found_in_round_ = scrub.rounds;
+    // A difference that remains is found again in the next round.
+    if (found_in_round_ && scrub.rounds > *found_in_round_ + 1) found_in_round_.reset();
+
+    std::vector<api::NodeFault> faults;
+    if (found_in_round_)
+      faults.push_back({.code = "replicas_differ",
+                        .text = "has keys that differ from another replica although both have seen "
+                                "the same writes: write their correct values again. This is "
+                                "reported until a later round of comparisons finds none",
+                        .fix = "ouro repair status"});
+    if (!retaining.empty())
+      faults.push_back({.code = "keys_retained",
+                        .text = "holds keys that were written before bucket " + retaining +
+                                " was configured and that it now rejects, so they cannot be read: "
+                                "relax the limit that the log names",
+                        .fix = "ouro node logs --level warn"});
+    if (faults != current())
+      faults_.publish(std::make_shared<const std::vector<api::NodeFault>>(std::move(faults)));
+  }
+
+  std::vector<api::NodeFault> current() const {
+    const auto faults = faults_.share();
+    return faults ? *faults : std::vector<api::NodeFault>();
+  }
+
+ private:
+  std::uint64_t differences_ = 0;
+  std::optional<std::uint64_t> found_in_round_;
+  Published<std::vector<api::NodeFault>> faults_;
+};
+
+}  // namespace ouro::node

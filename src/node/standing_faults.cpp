@@ -1,0 +1,144 @@
+#include "node/standing_faults.hpp"
+
+#include "api/monitoring/overview/advice_words.hpp"
+#include "api/monitoring/overview/reported_fault.hpp"
+#include "node/control.hpp"
+#include "node/shard.hpp"
+#include "security/access_control.hpp"
+#include "security/token.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::node {
+namespace {
+
+using Conditions = std::vector<Condition>;
+
+void check_peer_key(const SetupSigns& signs, Conditions& found) {
+  for (const auto& [node, key] : signs.state.node_keys) {
+    if (node == signs.self || key != signs.peer_key) continue;
+    const cluster::Member* const owner = cluster::member(signs.state, node);
+    found.push_back({{.code = "peer_key_rejected",
+                      .text = fmt::format("uses the TLS key of {}, so other nodes reject its new "
+                                          "connections: give it a key of its own, and restart no "
+                                          "node until then",
+                                          owner != nullptr ? owner->name : "a removed node"),
+                      .fix = "ouro security node NAME --host HOST"}});
+  }
+}
+
+void check_admin_tokens(const SetupSigns& signs, Conditions& found) {
+  if (signs.access.mode == security::AuthMode::off) return;
+  if (signs.state.feature_level < 2) {
+    found.push_back({{.code = "auth_needs_feature_level",
+                      .text = "checks credentials, but users and tokens need feature level 2: "
+                              "raise it through a node that does not require authentication",
+                      .fix = "ouro cluster feature-level 2"},
+                     Condition::Report::if_lasting});
+    return;
+  }
+  const cluster::AccessState& access = signs.state.access;
+  const std::optional<security::TokenDigest> own =
+      security::parse_admin_token(signs.access.admin_token);
+  if (own && std::ranges::find(access.enrolled, own->id) == access.enrolled.end())
+    found.push_back({{.code = "admin_token_not_enrolled",
+                      .text = "cannot enroll the token in its admin_token_file, so that token "
+                              "does not work: its log has the reason",
+                      .fix = "ouro node logs --level warn"},
+                     Condition::Report::if_lasting});
+  const auto valid = std::ranges::count_if(
+      access.enrolled, [&access](const std::string& id) { return access.tokens.contains(id); });
+  if (valid > 1)
+    found.push_back({{.code = "admin_tokens_differ",
+                      .text = fmt::format("{}{} different admin tokens were enrolled from "
+                                          "admin_token_file and are valid: revoke all but one",
+                                          api::about_another_node, valid),
+                      .fix = "ouro token list",
+                      .advisory = true}});
+}
+
+// A later `ouro cluster weight` is deliberate, so only what differed at the start is reported.
+void check_overruled_settings(const SetupSigns& signs, Conditions& found) {
+  const cluster::Member* const own = cluster::member(signs.state, signs.self);
+  if (own == nullptr) return;
+  const auto ignored = [&found](std::string_view setting, const auto& configured, const auto& is,
+                                std::string fix) {
+    found.push_back({{.code = "setting_ignored",
+                      .text = fmt::format("ignores its setting {} = {}, because the cluster has "
+                                          "{}: change the cluster, or correct the setting and "
+                                          "restart the node",
+                                          setting, configured, is),
+                      .fix = std::move(fix),
+                      .advisory = true},
+                     Condition::Report::if_since_start});
+  };
+  const auto staging = [own](const char* command, const std::string& value) {
+    std::vector<std::string> words{"ouro", "cluster", command, own->name, value};
+    if (own->name.starts_with('-') || value.starts_with('-')) words.insert(words.begin() + 3, "--");
+    return shell_command(words);
+  };
+  const NodeConfig& wish = signs.config;
+  if (!wish.name.empty() && wish.name != own->name)
+    ignored("name", wish.name, own->name, api::command_on({"ouro", "node", "config"}, own->name));
+  const cluster::Seat* const seat = cluster::seat(signs.state, signs.self);
+  if (seat == nullptr) return;
+  const cluster::Seat usual;
+  if (wish.zone != usual.zone && wish.zone != seat->zone)
+    ignored("zone", wish.zone, seat->zone.empty() ? "none" : seat->zone,
+            staging("zone", wish.zone));
+  if (wish.weight != usual.weight && wish.weight != seat->weight)
+    ignored("weight", wish.weight, seat->weight, staging("weight", std::to_string(wish.weight)));
+}
+
+void check_lone_founder(const SetupSigns& signs, Conditions& found) {
+  if (signs.state.next_node != NodeId(2)) return;  // others have joined
+  if (!signs.config.seeds.empty() && signs.config.bootstrap_expect == 0)
+    found.push_back({{.code = "join_ignored",
+                      .text = "ignores --join, because its data directory holds a cluster of one "
+                              "node: start it with an empty --data-dir to join, or without --join",
+                      .fix = "ouro serve --data-dir EMPTY_DIR --join HOST:PORT",
+                      .advisory = true}});
+  if (signs.turns_away_members)
+    found.push_back({{.code = "address_claimed",
+                      .text = "is a cluster of its own, but another cluster expects a member at "
+                              "its address: join that cluster with an empty --data-dir, or declare "
+                              "the member lost there",
+                      .fix = "ouro serve --data-dir EMPTY_DIR --join HOST:PORT",
+                      .advisory = true},
+                     Condition::Report::if_lasting});
+}
+
+}  // namespace
+
+std::vector<Condition> setup_conditions(const SetupSigns& signs) {
+  Conditions found;
+  check_peer_key(signs, found);
+  check_admin_tokens(signs, found);
+  check_overruled_settings(signs, found);
+  check_lone_founder(signs, found);
+  return found;
+}
+
+std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
+                                           const security::AccessControl& access,
+                                           const std::vector<std::unique_ptr<Shard>>& shards) {
+  const std::shared_ptr<const cluster::State> state = control.metadata().state();
+  const security::AccessSettings settings = *access.settings();
+  Conditions found = setup_conditions(
+      {*state, control.self(), config, settings, control.peer_key(), control.turns_away_members()});
+  if (config.faults)
+    for (api::NodeFault& fault : config.faults()) found.push_back({std::move(fault)});
+  for (const auto& shard : shards)
+    for (api::NodeFault& fault : shard->data_faults.current()) {
+      const auto is_same = [&fault](const Condition& known) { return known.fault == fault; };
+      if (std::ranges::none_of(found, is_same)) found.push_back({std::move(fault)});
+    }
+  return found;
+}
+
+}  // namespace ouro::node

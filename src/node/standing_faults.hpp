@@ -1,0 +1,40 @@
+// Faults of a node's configuration and credentials, which show when they are compared with the
+// cluster's metadata.
+#pragma once
+
+#include "cluster/state/state.hpp"
+#include "node/node.hpp"
+#include "node/self_check.hpp"
+#include "security/settings.hpp"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::security {
+class AccessControl;
+}
+
+namespace ouro::node {
+
+class Control;
+class Shard;
+
+struct SetupSigns {
+  const cluster::State& state;
+  NodeId self{};
+  const NodeConfig& config;
+  const security::AccessSettings& access;  ///< As reloaded last.
+  std::string peer_key{};                  ///< Its fingerprint; empty without TLS.
+  bool turns_away_members = false;         ///< A member of some cluster was rejected lately.
+};
+
+/// Pure.
+std::vector<Condition> setup_conditions(const SetupSigns& signs);
+
+/// Adds the faults of the process and of the data loops. For the control loop.
+std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
+                                           const security::AccessControl& access,
+                                           const std::vector<std::unique_ptr<Shard>>& shards);
+
+}  // namespace ouro::node

@@ -1,0 +1,266 @@
+#!/usr/bin/env python3
+"""Lasting faults reach `ouro doctor` once, with a remedy that ends them, and nothing else does."""
+import datetime
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import cluster
+from cluster import run_ouro, wait_until
+from secure_nodes import SecureNodesTest, tool
+
+SECONDS = 60
+
+
+class DoctorTest(SecureNodesTest):
+    def complaints(self, process):
+        """The findings that need attention, apart from those about the size of a test's cluster and machine."""
+        done = run_ouro("doctor", "--json", *self.flags(process))
+        expected = ("fewer nodes", "staged change", "from this shell", "of its disk free", "responds slowly")
+        return [each for each in json.loads(done.stdout)
+                if each["grade"] != "ok" and not any(text in each["what"] for text in expected)]
+
+    def await_only(self, process, text):
+        """Waits until the one complaint is about `text`, and returns it."""
+        found = []
+
+        def is_only():
+            found[:] = self.complaints(process)
+            return len(found) == 1 and text in found[0]["what"]
+
+        try:
+            wait_until(is_only, SECONDS, f"doctor reports only {text!r}")
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {found}") from None
+        return found[0]
+
+    def await_none(self, process):
+        wait_until(lambda: not self.complaints(process), SECONDS, "doctor reports nothing")
+
+    def paste(self, process, command):
+        """Runs a remedy in a shell."""
+        environment = {**os.environ, "OURO_NODE": self.flags(process)[1], "OURO_CA_FILE": str(self.security / "ca.crt"),
+                       "OURO_TOKEN_FILE": str(self.security / "admin.token"), "BINARY": os.path.abspath(cluster.OURO)}
+        done = subprocess.run(["sh", "-c", 'ouro() { "$BINARY" "$@"; }; ' + command], cwd=self.root, env=environment,
+                              capture_output=True, timeout=SECONDS, check=False)
+        self.assertEqual(done.returncode, 0, (command, done.stderr))
+
+    def started(self, name, *more):
+        process = self.process(name)
+        process.start("--security-dir", str(self.issue(name)), *more)
+        return process
+
+    def founded(self):
+        """A cluster of three nodes."""
+        processes = [self.process(name) for name in ("n1", "n2", "n3")]
+        for process in processes:
+            process.arguments += ["--security-dir", str(self.issue(process.name)), "--bootstrap-expect", "3",
+                                  "--join", *(each.peer for each in processes)]
+            process.launch()
+        wait_until(lambda: all(process.is_ready() for process in processes), SECONDS, "the cluster is founded")
+        self.await_none(processes[0])
+        return processes
+
+    def metrics(self, process):
+        return process.node.ask("GET", "/metrics").body.decode()
+
+
+class Certificates(DoctorTest):
+    def authority(self, name, first_day, last_day):
+        """A CA in the directory `name`, valid between two days counted from today."""
+        directory = self.root / name
+        directory.mkdir()
+        (directory / "index").touch()
+        (directory / "ca.conf").write_text(
+            "[ca]\ndefault_ca=d\n[d]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=p\n"
+            "x509_extensions=e\n[p]\ncommonName=supplied\n[e]\nbasicConstraints=critical,CA:TRUE\n"
+            "keyUsage=critical,keyCertSign\nsubjectKeyIdentifier=hash\n")
+        now = datetime.datetime.now(datetime.timezone.utc)
+        start, end = (f"{now + datetime.timedelta(days):%Y%m%d%H%M%S}Z" for days in (first_day, last_day))
+        tool("openssl", "req", "-new", "-config", os.devnull, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+             "-noenc", "-subj", f"/CN={name}", "-keyout", "ca.key", "-out", "request", cwd=directory)
+        tool("openssl", "ca", "-batch", "-notext", "-config", "ca.conf", "-selfsign", "-keyfile", "ca.key",
+             "-in", "request", "-startdate", start, "-enddate", end, "-out", "ca.crt", cwd=directory)
+        return (directory / "ca.crt").read_text()
+
+    def test_one_key_on_all_nodes_is_one_problem_until_each_has_its_own(self):
+        processes, shared = self.founded(), self.issue("shared")
+        for process in processes:
+            for name in ("node.key", "node.crt"):
+                shutil.copy(shared / name, self.security / "nodes" / process.name)
+        wait_until(lambda: any("each of" in each["what"] and "uses the TLS key of" in each["what"]
+                               and each["grade"] == "problem" for each in self.complaints(processes[0])),
+                   SECONDS, "doctor reports the key")
+        self.assertEqual(sum('ouro_node_fault{code="peer_key_rejected"} 1' in self.metrics(process)
+                             for process in processes), 2)
+        for process in processes:
+            self.issue(process.name)
+        self.await_none(processes[0])
+
+    def test_only_a_ca_in_use_is_reported(self):
+        files, process = self.issue("n1"), self.process("n1")
+        own = (files / "ca.crt").read_text()
+        (files / "ca.crt").write_text(self.authority("retired", -900, -100) + self.authority("team", -900, 9) + own)
+        process.start("--security-dir", str(files))
+        wait_until(lambda: 'certificate="client_ca"' in self.metrics(process), SECONDS, "the expiry is exported")
+        self.await_none(process)
+
+        self.ouro("security", "client", "admin", "--dir", self.root / "team", "--days", "5")
+        client = process.node.with_certificate(*(self.root / f"team/clients/admin.{kind}" for kind in ("crt", "key")))
+        self.addCleanup(client.disconnect)
+        self.assertEqual(client.ask("GET", "/v1/auth/whoami").json()["user"], "admin")
+        self.await_only(process, "(client_ca) that expires in 8 days")
+        (files / "ca.crt").write_text(own)
+        self.await_none(process)
+
+    def test_a_retired_ca_does_not_hide_the_expiry_of_the_live_one(self):
+        live = self.authority("live", -900, 9)
+        self.ouro("security", "node", "n1", "--host", "127.0.0.2", "--dir", self.root / "live", "--days", "5")
+        files, process = self.root / "live/nodes/n1", self.process("n1")
+        for name in ("master.key", "admin.token.digest"):
+            shutil.copy(self.security / name, files)
+        (files / "ca.crt").write_text(self.authority("retired", -900, -100) + live)
+        (self.security / "ca.crt").write_text(live)
+        process.node = self.client(process)
+        process.start("--security-dir", str(files))
+        finding = self.await_only(process, "(client_ca, peer_ca) that expires in 8 days")
+        self.paste(process, finding["fix"].replace("OLD", "live"))
+
+    def test_a_node_that_keeps_failing_its_handshakes_is_reported(self):
+        first, outsider, other = self.started("n1"), self.process("n2"), self.root / "other"
+        self.ouro("security", "init", "--dir", other)
+        outsider.launch("--security-dir", str(self.issue("n2", other)), "--join", first.peer)
+        self.await_only(first, "keeps failing TLS handshakes")
+
+
+class Secrets(DoctorTest):
+    def test_a_missing_master_key_is_reported_until_it_is_there_or_declined(self):
+        first, second = self.started("n1"), self.process("n2")
+        (self.security / "master.key").rename(self.root / "safe")
+        issued = run_ouro("security", "node", "n2", "--host", "127.0.0.2", "--dir", self.security)
+        self.assertIn(b"will not encrypt its data", issued.stderr)
+        files = self.security / "nodes" / "n2"
+        second.arguments += ["--security-dir", str(files), "--join", first.peer]
+        second.start()
+        finding = self.await_only(first, "n2 does not encrypt its data")
+
+        second.stop()
+        (files / "master.key").touch(0o600)
+        (files / "master.key").write_text("plain\n")
+        second.start()
+        self.await_only(first, "n2 does not encrypt its files, although other nodes do")
+
+        second.stop()
+        shutil.copy(self.root / "safe", files / "master.key")
+        second.start()
+        self.paste(second, finding["fix"])
+        self.await_none(first)
+
+    def test_a_new_ca_keeps_the_secrets_and_a_second_admin_token_is_reported(self):
+        kept, fresh = self.root / "kept", self.root / "fresh"
+        self.assertEqual(run_ouro("security", "init", "--dir", kept, "--secrets-from", fresh).returncode, 1)
+        self.ouro("security", "init", "--dir", kept, "--secrets-from", self.security)
+        files = self.issue("n2", kept)
+        for name, same in (("master.key", True), ("admin.token.digest", True), ("ca.crt", False)):
+            self.assertEqual((files / name).read_bytes() == (self.security / name).read_bytes(), same, name)
+
+        first, second = self.started("n1"), self.process("n2")
+        self.assertIn("--secrets-from", self.ouro("security", "init", "--dir", fresh))
+        files = self.issue("n2")
+        for name in ("master.key", "admin.token.digest"):
+            shutil.copy(fresh / name, files)
+        second.start("--security-dir", str(files), "--join", first.peer)
+        self.await_only(first, "2 different admin tokens")
+        [stray] = [token["id"] for token in first.node.ask("GET", "/v1/auth/tokens").json()["tokens"]
+                   if token["id"] not in self.token]
+        self.ouro("token", "revoke", stray, *self.flags(first))
+        self.await_none(first)
+        self.assertIn(b"2 different master keys", run_ouro("doctor", *self.flags(first)).stdout)
+
+    def test_a_reload_waits_for_the_slow_key_commands_of_all_nodes(self):
+        command = self.root / "fetch-key"
+        command.touch(0o700)
+        command.write_text(f"#!/bin/sh\ncat {self.security}/master.key\n")
+        first = self.started("n1", "--encryption-key-command", str(command))
+        self.started("n2", "--encryption-key-command", str(command), "--join", first.peer)
+        self.await_none(first)
+        command.write_text(f"#!/bin/sh\nsleep 2\ncat {self.security}/master.key\n")
+        self.assertEqual(self.ouro("config", "reload", *self.flags(first)).count("no changes"), 2)
+        command.write_text("#!/bin/sh\nexit 1\n")
+        self.assertEqual(run_ouro("config", "reload", *self.flags(first)).returncode, 1)
+        self.await_only(first, "each of n1 and n2 cannot reload its master keys")
+
+
+class Settings(DoctorTest):
+    def test_a_reload_that_fails_or_needs_a_restart_is_reported(self):
+        config = self.root / "ouro.toml"
+        config.write_text("")
+        process = self.started("n1", "--config", str(config))
+        config.write_text('log_level = "loud"\n')
+        process.process.send_signal(signal.SIGHUP)
+        finding = self.await_only(process, "would not start again")
+        config.write_text("memory_mib = 99\n")
+        self.paste(process, finding["fix"])
+        self.await_only(process, "needs a restart to apply changed settings: memory_mib")
+        config.write_text("")
+        self.paste(process, finding["fix"])
+        self.await_none(process)
+
+    def test_a_collector_that_is_away_is_reported(self):
+        config = self.root / "ouro.toml"
+        config.write_text(f'trace_endpoint = "http://127.0.0.1:{cluster.free_ports(1)}"\ntrace_one_in = 1\n')
+        process = self.started("n1", "--config", str(config))
+        process.node.put("k", b"value")
+        finding = self.await_only(process, "cannot export traces")
+        config.write_text("")
+        self.paste(process, finding["fix"])
+        self.await_none(process)
+
+    def test_an_ignored_zone_is_reported_but_a_deliberate_change_is_not(self):
+        process = self.started("n1", "--weight", "2")
+        self.ouro("cluster", "weight", "n1", "3", *self.flags(process))
+        self.commit(process)
+        process.stop()
+        process = self.started("n1", "--weight", "3", "--zone", "b")
+        self.paste(process, self.await_only(process, "ignores its setting zone = b")["fix"])
+        self.ouro("cluster", "weight", "n1", "4", *self.flags(process))
+        self.commit(process)
+        self.await_none(process)
+
+    def test_a_join_without_effect_is_reported(self):
+        self.started("n1").stop()
+        self.await_only(self.started("n1", "--join", f"127.0.0.1:{cluster.free_ports(1)}"), "ignores --join")
+
+
+class Wording(DoctorTest):
+    def test_a_node_that_is_down_is_one_finding_however_many_shards_miss_it(self):
+        first, _, third = self.founded()
+        for bucket in ("s", "t"):
+            self.assertEqual(first.node.ask("PUT", f"/v1/buckets/{bucket}", '{"conflict":"strong","shards":4}').status,
+                             201)
+            wait_until(lambda: first.node.put("k", b"value", bucket=bucket).status < 300, SECONDS, "a write")
+        third.stop(signal.SIGKILL)
+
+        def degraded():
+            advice = first.node.ask("GET", "/v1/overview").json()["advice"]
+            return [each.get("caused_by") for each in advice if each["code"] == "shard_degraded"]
+
+        wait_until(lambda: degraded() == ["node_down"], SECONDS, "the leaders miss n3")
+        self.await_only(first, "n3 has been unreachable")
+
+    def test_a_pasted_remedy_passes_a_name_as_one_word(self):
+        first, second, name = self.started("n1"), self.process("n2"), "-n2;touch${IFS}marker'"
+        second.arguments[1:3] = [f"--name={name}"]
+        second.start("--security-dir", str(self.issue("n2")), "--join", first.peer)
+        second.stop(signal.SIGKILL)
+        wait_until(lambda: run_ouro("cluster", "lost", "--accept-data-loss", *self.flags(first), "--",
+                                    name).returncode == 0, SECONDS, "it is declared lost")
+        self.paste(first, self.await_only(first, "was declared lost")["fix"])
+        self.assertFalse((self.root / "marker").exists())
+        self.await_none(first)
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,101 @@
+// When faults of a node's setup and data are reported, and when they end.
+#include "node/standing_faults.hpp"
+
+#include "node/data_faults.hpp"
+#include "tests/support/catch.hpp"
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+namespace ouro::node::standing_faults_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string codes_of(const std::vector<api::NodeFault>& faults) {
+  std::string codes;
+  for (const api::NodeFault& fault : faults) codes += fault.code;
+  return codes;
+}
+
+/// The only member of a cluster, which checks itself.
+struct LoneNode {
+  LoneNode() {
+    state.members[self].name = "n1";
+    state.table.seats[self] = {};
+    state.next_node = NodeId(2);
+  }
+
+  std::string look(Duration time) {
+    const SelfSigns signs{setup_conditions({state, self, config, access, "key", turns_away})};
+    return codes_of(detector.look(signs, Instant{} + time));
+  }
+
+  NodeId self{1};
+  cluster::State state;
+  NodeConfig config;
+  security::AccessSettings access;
+  bool turns_away = false;
+  FaultDetector detector{Instant{}};
+};
+
+TEST_CASE("a weight that differs from the cluster's is a fault only if it did at the start") {
+  LoneNode node;
+  node.config.weight = 2;
+  CHECK(node.look(0s) == "setting_ignored");
+  CHECK(node.look(1s) == "setting_ignored");
+  node.state.table.seats[node.self].weight = 2;
+  CHECK(node.look(2s).empty());
+  node.state.table.seats[node.self].weight = 3;
+  CHECK(node.look(3s).empty());
+}
+
+TEST_CASE("authentication below its feature level is a fault if it lasts") {
+  LoneNode node;
+  node.state.feature_level = 1;
+  CHECK(node.look(0s).empty());
+  node.access.mode = security::AuthMode::required;
+  CHECK(node.look(20s).empty());
+  CHECK(node.look(30s) == "auth_needs_feature_level");
+  node.state.feature_level = 2;
+  CHECK(node.look(31s).empty());
+}
+
+TEST_CASE("members of another cluster that keep calling are a fault of a lone node only") {
+  LoneNode node;
+  node.turns_away = true;
+  CHECK(node.look(0s).empty());
+  CHECK(node.look(10s) == "address_claimed");
+  node.state.next_node = NodeId(3);
+  CHECK(node.look(11s).empty());
+}
+
+TEST_CASE("the key of a removed node is a fault, and the node's own is none") {
+  LoneNode node;
+  node.state.node_keys[node.self] = "key";
+  CHECK(node.look(0s).empty());
+  node.state.node_keys = {{node.self, "old"}, {NodeId(7), "key"}};
+  CHECK(node.look(1s) == "peer_key_rejected");
+}
+
+TEST_CASE("replicas differ until a full round of comparisons finds no difference") {
+  DataFaults faults;
+  kv::ScrubReport scrub;
+  const auto after = [&](std::uint64_t rounds, std::uint64_t differences) {
+    scrub.rounds = rounds;
+    scrub.differences = differences;
+    faults.look(scrub, "");
+    return codes_of(faults.current());
+  };
+  CHECK(after(0, 0).empty());
+  CHECK(after(0, 1) == "replicas_differ");
+  CHECK(after(1, 2) == "replicas_differ");
+  CHECK(after(2, 2) == "replicas_differ");
+  CHECK(after(3, 2).empty());
+  faults.look(scrub, "carts");
+  CHECK(codes_of(faults.current()) == "keys_retained");
+}
+
+}  // namespace
+}  // namespace ouro::node::standing_faults_test

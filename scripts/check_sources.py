@@ -29,7 +29,7 @@ FORBIDDEN = [
     (re.compile(r"(?<![\w>:])::\s*(open|openat|socket|fopen|connect|accept|fsync|rename|unlink)\s*\("),
      ("net", "src/cli", "src/client", "tests/net", "tests/client", "tests/integration", "bench"),
      "use the injected FileSystem or Peers"),
-    (re.compile(r"\bgetenv\s*\("), ("src/cli", "tests"), "take it as configuration"),
+    (re.compile(r"\bgetenv\s*\("), ("src/cli", "tests", "bench"), "take it as configuration"),
     (re.compile(r"\bsteady_timer\b|\bsystem_timer\b|\bio_context\b|\bthread_pool\b"),
      ("net", "src/cli", "src/client", "tests", "bench", "runtime/asio_impl.cpp"),
      "it would start threads or use the real clock"),

@@ -384,17 +384,22 @@ Result<std::unique_ptr<node::Node>> open_node(net::IoWorld& world, node::NodeCon
   return node::Node::open(world, std::move(told), std::move(must_end));
 }
 
+net::IoWorldOptions world_options(const Config& config, const ProcessBudget& budget,
+                                  TlsService& tls) {
+  net::IoWorldOptions options;
+  options.loops = budget.loops();
+  options.peers.queued_bytes_max = budget.memory().peer_queue;
+  options.peers.tls = tls.peers();
+  options.peer_host = *config.bind;
+  options.peer_port = config.node().peer_port;
+  return options;
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
-  net::IoWorldOptions options;
-  options.loops = budget.loops();
-  options.peers.queued_bytes_max = budget.memory().peer_queue;
-  options.peers.tls = (*tls)->peers();
-  options.peer_host = *config.bind;
-  options.peer_port = config.node().peer_port;
-  net::IoWorld world(options);
+  net::IoWorld world(world_options(config, budget, **tls));
   SpanExport spans;
   StartupServer startup(world.loop(0), config, (*tls)->http(), manager);
   ProcessFaults faults(config, budget, **tls, spans);

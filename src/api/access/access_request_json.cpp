@@ -135,8 +135,9 @@ class AccessImport {
       return Problem(400, "bad_body", "\"revoked_keys\" must be a list of strings");
     change_.revocations.emplace(key.get<std::string>(), cluster::Revocation());
     if (change_.revocations.size() <= Limits::revocations) return std::nullopt;
-    return Problem(413, "body_too_large",
-                   "a cluster has at most " + std::to_string(Limits::revocations) + " revoked keys");
+    return Problem(
+        413, "body_too_large",
+        "a cluster has at most " + std::to_string(Limits::revocations) + " revoked keys");
   }
 
   bool fits() const {

@@ -73,11 +73,12 @@ Status HomeCommitter::submit(Changes changes, engine::Durability durability,
   // Runs on the commit lane. The reference is moved on, so that the home loop releases the last.
   if (!acknowledgments_) acknowledgments_.emplace(executor);
   const auto acknowledgment = [&] {
-    return [this, home = *acknowledgments_, held = commit](Result<engine::Sequence> result) mutable {
-      home.post([this, own = std::move(held), outcome = std::move(result)] {
-        acknowledge(*own, outcome);
-      });
-    };
+    return
+        [this, home = *acknowledgments_, held = commit](Result<engine::Sequence> result) mutable {
+          home.post([this, own = std::move(held), outcome = std::move(result)] {
+            acknowledge(*own, outcome);
+          });
+        };
   };
   Status queued = parts_.db.enqueue(std::move(batch), durability, acknowledgment());
   // Encoded twice, so that a write to a disk with room pays nothing for this decision.

@@ -178,8 +178,8 @@ struct HomeState::Draft {
   Object object;
   DotSet seen;
   std::vector<Dot> learned;
-  std::size_t minted = 0;  ///< How many of the last of `learned` were made for this change.
-  SharedBytes record_head{};    ///< Of `object`, if it was encoded before.
+  std::size_t minted = 0;     ///< How many of the last of `learned` were made for this change.
+  SharedBytes record_head{};  ///< Of `object`, if it was encoded before.
 };
 
 /// A change of one key as a part of a batch.

@@ -25,7 +25,8 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         durability = proto::number(24), sloppy = proto::number(25),
                         ttl_seconds = proto::number(26), idempotency_key = proto::bytes(27),
                         meta = proto::bytes(28), last_resort = proto::number(29),
-                        restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31), is_record = proto::number(32);
+                        restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31),
+                        is_record = proto::number(32);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -228,40 +229,17 @@ Result<WriteOrder> decode_write(const MessageView& message) {
   bool has_context = false;
   std::string_view context;
   const bool read = unpack(MessageKind::write, message, [&](const proto::Field& field) {
-    switch (field.tag) {
-      case request_tag::epoch:
-        order.epoch = field.value;
-        break;
-      case request_tag::trace:
-        order.trace = trace_of(field.text);
-        break;
-      case write_tag::bucket:
-        order.name.bucket = field.text;
-        break;
-      case write_tag::key:
-        order.name.key = field.text;
-        break;
-      case write_tag::removes:
-        order.removes = field.value != 0;
-        break;
-      case write_tag::content_type:
-        order.content_type = field.text;
-        break;
-      case write_tag::has_context:
-        has_context = field.value != 0;
-        break;
-      case write_tag::context_token:
-        context = field.text;
-        break;
-      case write_tag::meta:
-        order.meta = field.text;
-        break;
-      case write_tag::last_resort:
-        order.last_resort = field.value != 0;
-        break;
-      default:
-        take_term(field, order);
-    }
+    if (field.tag == request_tag::epoch) order.epoch = field.value;
+    if (field.tag == request_tag::trace) order.trace = trace_of(field.text);
+    if (field.tag == write_tag::bucket) order.name.bucket = field.text;
+    if (field.tag == write_tag::key) order.name.key = field.text;
+    if (field.tag == write_tag::removes) order.removes = field.value != 0;
+    if (field.tag == write_tag::content_type) order.content_type = field.text;
+    if (field.tag == write_tag::has_context) has_context = field.value != 0;
+    if (field.tag == write_tag::context_token) context = field.text;
+    if (field.tag == write_tag::meta) order.meta = field.text;
+    if (field.tag == write_tag::last_resort) order.last_resort = field.value != 0;
+    take_term(field, order);
   });
   if (!read) result = undecodable(message);
   if (read && has_context) order.context.emplace(context);
@@ -299,40 +277,17 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
   std::string_view context_bytes, names;
   Dot unconditional;
   const bool read = unpack(MessageKind::apply, message, [&](const proto::Field& field) {
-    switch (field.tag) {
-      case request_tag::epoch:
-        order.epoch = field.value;
-        break;
-      case request_tag::trace:
-        order.trace = trace_of(field.text);
-        break;
-      case apply_tag::data_key:
-        order.data_key = field.text;
-        break;
-      case apply_tag::n:
-        order.n = field.value32();
-        break;
-      case apply_tag::context:
-        context_bytes = field.text;
-        break;
-      case apply_tag::names:
-        names = field.text;
-        break;
-      case apply_tag::durability:
-        order.durability = durability_of(field.value32());
-        break;
-      case apply_tag::unconditional_node:
-        unconditional.actor.node = NodeId{field.value32()};
-        break;
-      case apply_tag::unconditional_boot:
-        unconditional.actor.boot = field.value32();
-        break;
-      case apply_tag::unconditional_counter:
-        unconditional.counter = field.value;
-        break;
-      default:
-        break;
-    }
+    if (field.tag == request_tag::epoch) order.epoch = field.value;
+    if (field.tag == request_tag::trace) order.trace = trace_of(field.text);
+    if (field.tag == apply_tag::data_key) order.data_key = field.text;
+    if (field.tag == apply_tag::n) order.n = field.value32();
+    if (field.tag == apply_tag::context) context_bytes = field.text;
+    if (field.tag == apply_tag::names) names = field.text;
+    if (field.tag == apply_tag::durability) order.durability = durability_of(field.value32());
+    if (field.tag == apply_tag::unconditional_node)
+      unconditional.actor.node = NodeId{field.value32()};
+    if (field.tag == apply_tag::unconditional_boot) unconditional.actor.boot = field.value32();
+    if (field.tag == apply_tag::unconditional_counter) unconditional.counter = field.value;
   });
   if (!read) return undecodable(message);
   Result<DotSet> context = dots_of(context_bytes);
@@ -411,55 +366,22 @@ Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey*
   std::uint32_t code = 0;
   Duration replica{}, storage{};
   const bool read = unpack(MessageKind::write_reply, message, [&](const proto::Field& field) {
-    switch (field.tag) {
-      case tag::failure:
-        code = field.value32();
-        break;
-      case tag::detail:
-        failure.detail = field.text;
-        break;
-      case tag::retryable:
-        failure.retryable = field.value != 0;
-        break;
-      case tag::indeterminate:
-        failure.indeterminate = field.value != 0;
-        break;
-      case tag::acknowledged:
-        written.acknowledged = failure.acknowledged = field.value32();
-        break;
-      case tag::needed:
-        failure.needed = field.value32();
-        break;
-      case tag::existed:
-        written.existed = field.value != 0;
-        break;
-      case tag::siblings:
-        written.siblings = field.value32();
-        break;
-      case tag::context_token:
-        written.context = field.text;
-        break;
-      case tag::etag:
-        written.etag = field.text;
-        break;
-      case tag::replicas:
-        written.replicas = field.value32();
-        break;
-      case tag::epoch:
-        written.epoch = field.value;
-        break;
-      case tag::primaries:
-        written.primaries = field.value32();
-        break;
-      case tag::replica_ns:
-        replica = Duration(static_cast<Duration::rep>(field.value));
-        break;
-      case tag::storage_ns:
-        storage = Duration(static_cast<Duration::rep>(field.value));
-        break;
-      default:
-        break;
-    }
+    if (field.tag == tag::failure) code = field.value32();
+    if (field.tag == tag::detail) failure.detail = field.text;
+    if (field.tag == tag::retryable) failure.retryable = field.value != 0;
+    if (field.tag == tag::indeterminate) failure.indeterminate = field.value != 0;
+    if (field.tag == tag::acknowledged)
+      written.acknowledged = failure.acknowledged = field.value32();
+    if (field.tag == tag::needed) failure.needed = field.value32();
+    if (field.tag == tag::existed) written.existed = field.value != 0;
+    if (field.tag == tag::siblings) written.siblings = field.value32();
+    if (field.tag == tag::context_token) written.context = field.text;
+    if (field.tag == tag::etag) written.etag = field.text;
+    if (field.tag == tag::replicas) written.replicas = field.value32();
+    if (field.tag == tag::epoch) written.epoch = field.value;
+    if (field.tag == tag::primaries) written.primaries = field.value32();
+    if (field.tag == tag::replica_ns) replica = Duration(static_cast<Duration::rep>(field.value));
+    if (field.tag == tag::storage_ns) storage = Duration(static_cast<Duration::rep>(field.value));
   });
   if (!read) return undecodable(message);
   if (code != 0) {

@@ -7,7 +7,25 @@ import sys
 import cpp_source
 
 FILE_LINES_MAX = 500
+CLASS_FILE_LINES_MAX = 1000  # for a source that defines the methods of one class
 FUNCTION_LINES_MAX = 60
+
+# A definition of a method outside its class; the group is the outermost class.
+METHOD = re.compile(r"^(?!return|using|namespace|static_assert)(?:[^\s#/(=][^(=;\n]*?[\s&*])?"
+                    r"([A-Z]\w*)::(?:\w+::)*(?:~?\w+|operator\S+)\(", re.M)
+# Classes whose methods span several sources. The list only shrinks.
+SPREAD_CLASSES = {
+    "engine/db": {"Db", "DbImpl"},
+    "engine/table": {"TableReader"},
+    "net/http": {"HttpConnection"},
+    "sim": {"FileSystem", "Network", "SimPeers"},
+    "src/cluster/swim": {"Swim"},
+    "src/kv/model": {"DotSet"},
+    "src/kv/repair": {"AntiEntropy", "ArcScrub"},
+    "src/kv/scan": {"ListPath"},
+    "src/kv/transfer": {"TransferReceiver"},
+    "src/raft": {"Core"},
+}
 
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 
@@ -44,11 +62,11 @@ RAW_OUTPUT_ALLOWED = ("src/cli/report.cpp", "src/cli/commands/doctor.cpp")
 UNESCAPED_LOG_VALUE = re.compile(r'\w=\\?"\{\}\\?"')
 
 
-def text_problems(text: str, is_header: bool):
+def text_problems(text: str, is_header: bool, lines_max: int):
     """(line, sentence) of what a file's text as a whole shows."""
     lines = text.split("\n")
-    if len(lines) - 1 > FILE_LINES_MAX:
-        yield 1, f"{len(lines) - 1} lines, the limit is {FILE_LINES_MAX}: does it have one job?"
+    if len(lines) - 1 > lines_max:
+        yield 1, f"{len(lines) - 1} lines, the limit is {lines_max}: does it have one job?"
     if is_header and not text.startswith("// "):
         yield 1, "the first line of a header says which question it answers"
     if is_header and "#pragma once" not in lines:
@@ -97,15 +115,28 @@ def function_problems(text: str):
             yield block.first_line, f"a function of {length} lines, the limit is {FUNCTION_LINES_MAX}"
 
 
+def spread_problems(name: str, classes: set[str], sources: dict[tuple[str, str], str]):
+    """(line, sentence) of classes that another source of the folder defines too. Adds to `sources`."""
+    folder = name.rpartition("/")[0]
+    for each in sorted(classes - SPREAD_CLASSES.get(folder, set())):
+        first = sources.setdefault((folder, each), name)
+        if first != name:
+            yield 1, f"{each} also has methods in {first}: split the class, not its source"
+
+
 def main(root: pathlib.Path) -> int:
     problems = []
     count = 0
+    sources = {}
     for path in cpp_source.files(root):
         count += 1
         name = path.relative_to(root).as_posix()
         text = path.read_text()
-        found = [*text_problems(text, path.suffix == ".hpp"), *function_problems(text),
-                 *call_problems(cpp_source.code(text), name), *output_problems(text, name)]
+        code = cpp_source.code(text)
+        classes = set(METHOD.findall(code)) if path.suffix == ".cpp" else set()
+        lines_max = CLASS_FILE_LINES_MAX if len(classes) == 1 else FILE_LINES_MAX
+        found = [*text_problems(text, path.suffix == ".hpp", lines_max), *function_problems(text),
+                 *spread_problems(name, classes, sources), *call_problems(code, name), *output_problems(text, name)]
         problems += [f"{name}:{line}: {sentence}" for line, sentence in found]
     return cpp_source.report(problems, f"{count} files are as they should be")
 

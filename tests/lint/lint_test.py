@@ -220,6 +220,16 @@ class Sources(Lint):
             self.rejects(check_sources, {"base/a.cpp": "namespace a {\nclass X {\n" + body + "};\n}\n"},
                          "a function of 6")
 
+    def test_the_source_of_one_class_may_be_longer(self):
+        one = "void X::f() {}\nconst Y& X::Part::g() {}\n" * 450
+        self.accepts(check_sources, {"base/a.cpp": one})
+        self.rejects(check_sources, {"base/a.cpp": one + "Z::Z() {}\n"}, "901 lines")
+        self.rejects(check_sources, {"base/a.cpp": one + "int x;\n" * 101}, "1001 lines")
+
+    def test_a_class_has_one_source(self):
+        self.rejects(check_sources, {"base/a.cpp": "X::X() {}\n", "base/b.cpp": "void X::f() {}\n"}, "X also has")
+        self.accepts(check_sources, {"base/a.cpp": "X::X() {}\n", "ring/b.cpp": "void X::f() {}\n"})
+
     def test_a_long_class_is_no_long_function(self):
         self.accepts(check_sources, {
             "base/a.cpp": "struct alignas(64) X final : Y<int()> {\n" + "  int f() { return 1; }\n" * 99 + "};\n"})

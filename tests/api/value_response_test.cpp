@@ -1,5 +1,6 @@
 #include "api/data/value_response.hpp"
 
+#include "api/data/batch_json.hpp"
 #include "api/http/value_meta.hpp"
 #include "tests/support/catch.hpp"
 
@@ -38,6 +39,16 @@ kv::Found found_of(std::vector<kv::FoundValue> values) {
 kv::Written written_of(bool existed) { return {existed, 1, "context", "fedcba98", 2, 3, 7}; }
 
 }  // namespace
+
+TEST_CASE("a batch describes a write as its response would") {
+  for (const kv::Written& written : {kv::Written{false, 1, "context", "etag", 2, 3, 7, 2},
+                                     kv::Written{true, 12, "context", "etag", 10, 11, 7, 9},
+                                     kv::Written{true, 0, "", "", 1, 1, 7, 0}}) {
+    const HttpResponse response =
+        written_response(written, written.etag.empty() ? asked_delete : asked_put);
+    CHECK(results_json({{{}, written}}) == results_json({{response, std::nullopt}}));
+  }
+}
 
 TEST_CASE("Last-Modified is never later than Date") {
   kv::Found found = found_of({value_of("bytes")});

@@ -2,6 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
+#include "api/http/text.hpp"
 #include "base/check.hpp"
 
 #include <cctype>
@@ -66,6 +67,21 @@ void put_result(std::string& out, const HttpResponse& response) {
   out += '}';
 }
 
+void put_written(std::string& out, const kv::Written& written) {
+  out += written.existed ? R"({"status":204)" : R"({"status":201)";
+  const auto put_member = [&out](std::string_view name, std::string_view text) {
+    put_json_name(out, name);
+    put_json_text(out, text);
+  };
+  if (!written.etag.empty()) put_member("etag", written.etag);
+  if (written.siblings > 1) put_member("siblings", std::to_string(written.siblings));
+  if (!written.context.empty()) put_member("context", written.context);
+  out.append(R"(,"replicas":")").append(std::string_view(Decimal(written.acknowledged)));
+  out.append(1, '/').append(std::string_view(Decimal(written.replicas)));
+  out.append(R"(","primaries":")").append(std::string_view(Decimal(written.primaries)));
+  out += "\"}";
+}
+
 /// The members of a document, but for those that every problem has or that speak of the request.
 void put_document(Json& result, std::string_view body) {
   const Json document = Json::parse(body, nullptr, false);
@@ -86,11 +102,13 @@ Json explained(const HttpResponse& response) {
 
 }  // namespace
 
-std::string results_json(const std::vector<HttpResponse>& responses) {
+std::string results_json(const std::vector<BatchResult>& results) {
   std::string document = "{\"results\":[";
-  for (const HttpResponse& response : responses) {
-    if (&response != &responses.front()) document += ',';
-    if (response.status == 200 || response.status == 300 || response.body.empty())
+  for (const auto& [response, written] : results) {
+    if (&response != &results.front().response) document += ',';
+    if (written)
+      put_written(document, *written);
+    else if (response.status == 200 || response.status == 300 || response.body.empty())
       put_result(document, response);
     else
       document += explained(response).dump(-1, ' ', false, Json::error_handler_t::replace);

@@ -38,8 +38,14 @@ std::string target_of(const BatchItem& item);
 /// bad_body, and batch_too_large (413) for too many operations, or too many values in one.
 Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body);
 
+/// What became of an operation. A write that succeeded needs no response to be described.
+struct BatchResult {
+  HttpResponse response;
+  std::optional<kv::Written> written;  ///< In place of written_response() with status 201 or 204.
+};
+
 /// {"results":[{"status","context"?,"etag"?,"value"|"value_base64"?,...}|{"status","code",...}]}:
 /// of each response what its fields and its body say of the key.
-std::string results_json(const std::vector<HttpResponse>& responses);
+std::string results_json(const std::vector<BatchResult>& results);
 
 }  // namespace ouro::api

@@ -128,13 +128,13 @@ Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response
 /// An operation, and the place for its answer.
 struct Place {
   const BatchItem* item;
-  HttpResponse* response;
+  BatchResult* result;
 };
 /// By bucket and key, so that those of one key are carried out one after the other.
 using Keys = std::map<std::pair<std::string_view, std::string_view>, std::vector<Place>>;
 
 Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
-  for (const Place& place : places) co_await carry_out(batch, *place.item, *place.response);
+  for (const Place& place : places) co_await carry_out(batch, *place.item, place.result->response);
 }
 
 /// By the properties of the key's bucket.
@@ -177,11 +177,14 @@ Task<void> write_together(const Call& batch, Keys& keys) {
   }
   if (writes.size() < 2) co_return;
   const Instant deadline = batch.request.received + KvTerms().timeout;
-  const kv::ManyWritten outcomes = co_await batch.services.together->write_together(
+  kv::ManyWritten outcomes = co_await batch.services.together->write_together(
       std::move(writes), deadline, batch.asked.trace);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Place& place = places[i]->second.front();
-    *place.response = response_of(outcomes[i], asked_of(batch, *place.item));
+    if (outcomes[i] && (outcomes[i]->existed || place.item->method != HttpMethod::del))
+      place.result->written = std::move(*outcomes[i]);
+    else
+      place.result->response = response_of(outcomes[i], asked_of(batch, *place.item));
     keys.erase(places[i]);
   }
 }
@@ -190,7 +193,7 @@ Task<void> write_together(const Call& batch, Keys& keys) {
 void refuse(const Call& batch, const Keys& keys, const Problem& problem) {
   for (const auto& [name, places] : keys)
     for (const Place& place : places)
-      *place.response = problem_response(problem, asked_of(batch, *place.item));
+      place.result->response = problem_response(problem, asked_of(batch, *place.item));
 }
 
 /// Gives each write that has no idempotency key one made of the batch's and its index.
@@ -221,10 +224,10 @@ Task<HttpResponse> run_batch(Call call) {
   if (!fields->idempotency_key.empty())
     co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
 
-  std::vector<HttpResponse> responses(items->size());
+  std::vector<BatchResult> results(items->size());
   Keys keys;
   for (std::size_t i = 0; i < items->size(); ++i)
-    keys[{(*items)[i].name.bucket, (*items)[i].name.key}].push_back({&(*items)[i], &responses[i]});
+    keys[{(*items)[i].name.bucket, (*items)[i].name.key}].push_back({&(*items)[i], &results[i]});
   const std::size_t count = keys.size();
   if (call.services.together != nullptr) co_await write_together(call, keys);
   Batch batch{call};
@@ -234,7 +237,7 @@ Task<HttpResponse> run_batch(Call call) {
   if (!done && keys.size() == count)
     co_return problem_response(problem_of(done.error()), call.asked);
   if (!done) refuse(call, keys, problem_of(done.error()));
-  HttpResponse response = json_response(call.asked, results_json(responses));
+  HttpResponse response = json_response(call.asked, results_json(results));
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things
   co_return response;

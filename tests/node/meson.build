@@ -62,6 +62,7 @@ suites += {'node': [
     'access_workload.cpp',
     'keyed_world.cpp',
     'security_workload.cpp',
+    'cached_read_test.cpp',
     'write_pipeline_test.cpp',
     'broken_link_test.cpp',
   ), [sim_cluster, sim_clients, campaign, json]]}

@@ -49,6 +49,26 @@ std::vector<std::string> changed_settings(const security::AccessSettings& before
   if (before.audit_buckets != after.audit_buckets)
     changes.push_back(
         fmt::format("audit_buckets was changed to [{}]", fmt::join(after.audit_buckets, ", ")));
+  if (before.audit_bytes_max != after.audit_bytes_max)
+    changes.push_back(fmt::format("audit_max_mib was changed to {}", after.audit_bytes_max >> 20));
+  return changes;
+}
+
+/// The same for the settings that give certificates and JWTs their users and roles.
+std::vector<std::string> changed_settings(const security::IdentitySettings& before,
+                                          const security::IdentitySettings& after) {
+  std::vector<std::string> changes;
+  const auto note = [&changes](const char* name, bool changed) {
+    if (changed) changes.push_back(std::string(name) + " was changed");
+  };
+  note("certificate_users", before.certificate_users != after.certificate_users);
+  note("jwt_issuer", before.jwt.issuer != after.jwt.issuer);
+  note("jwt_audience", before.jwt.audience != after.jwt.audience);
+  note("jwt_jwks", before.jwks.location != after.jwks.location);
+  note("jwt_user_claim", before.jwt.user_claim != after.jwt.user_claim);
+  note("jwt_users", before.jwt.users != after.jwt.users);
+  note("jwt_role_claim", before.jwt.role_claim != after.jwt.role_claim);
+  note("jwt_roles", before.jwt.roles != after.jwt.roles);
   return changes;
 }
 
@@ -147,6 +167,9 @@ Task<void> NodeAccess::change(const NodeConfig& config) {
 
 Task<void> NodeAccess::change_here(security::AccessSettings access,
                                    security::IdentitySettings identity) {
+  const std::shared_ptr<const security::Trust> trust = control_.identity.current();
+  for (const std::string& what : changed_settings(trust->settings, identity))
+    audit_own_change(control_, loop_, what);
   jwks_.configure(std::move(identity));
   co_await jwks_.settle();
   const std::vector<std::string> changes = changed_settings(*control_.settings(), access);

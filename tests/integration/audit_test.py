@@ -15,6 +15,7 @@ import unittest
 import cluster
 from access_test import Users, audit_records, send
 from cluster import run_ouro, wait_until
+from jwt_issuer import Key, key_set
 
 # Every other operation but GET must leave a record.
 CHANGES_NOTHING = {("post", "/v1/cluster/plan"), ("post", "/v1/ring/what-if")}
@@ -162,6 +163,25 @@ class Records(Audited):
         self.assertEqual(len(records), len(users) + 1)
         self.assertEqual({record["detail"] for record in records},
                          {"role r grants nothing", *(f"user {user['name']} has the roles r" for user in users)})
+
+    def test_an_import_has_a_record_for_each_revoked_key(self):
+        self.start()
+        imports = {self.succeed("POST", "/v1/auth/import", {"revoked_keys": keys}): keys
+                   for keys in (["a" * 64], ["b" * 64, "c" * 64])}
+        records = self.final_records()
+        for request_id, keys in imports.items():
+            self.assertEqual([record["name"] for record in records[request_id] if "name" in record], keys)
+
+    def test_a_signal_that_changes_identities_or_the_size_of_the_log_is_recorded(self):
+        self.start()
+        keys = self.config.with_name("jwks.json")
+        keys.write_text(key_set(Key(keys.parent, "first")))
+        self.configure(f'audit_max_mib = 2\njwt_issuer = "issuer"\njwt_audience = "ouro"\njwt_jwks = "{keys}"\n'
+                       'jwt_users = ["*=admin"]\n')
+        self.process.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: "audit_max_mib" in str(audit_records(self.audit)), 30, "the reload")
+        self.assertEqual([record["detail"].split()[0] for record in self.final_records()[None]][1:],
+                         ["jwt_issuer", "jwt_audience", "jwt_jwks", "jwt_users", "audit_max_mib"])
 
     def test_turning_authentication_off_is_recorded_and_hides_no_change(self):
         self.start()

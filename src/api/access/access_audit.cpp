@@ -13,6 +13,8 @@ std::vector<AccessEntry> stored_entries(const cluster::ChangeAccess& change) {
   for (const auto& [name, user] : change.users)
     if (user) entries.push_back({name, cluster::user_text(name, *user)});
   for (const auto& [key, revocation] : change.revocations)
+    if (revocation) entries.push_back({key, "certificate key " + key + " is revoked"});
+  for (const auto& [key, revocation] : change.revocations)
     if (revocation) entries.push_back({{}, "certificate key " + key + " was revoked"});
   return entries;
 }
@@ -21,7 +23,8 @@ void audit_entries(const Call& call, const std::vector<AccessEntry>& entries,
                    const Problem* problem) {
   AccessGate* const gate = call.caller.gate();
   if (gate == nullptr || (problem != nullptr && !problem->indeterminate)) return;
-  if (entries.size() == 1) {
+  const bool named_in_path = entries.size() == 1 && !call.name.key.empty();
+  if (named_in_path) {
     if (problem != nullptr) call.caller.describe_change(entries.front().detail);
     return;
   }

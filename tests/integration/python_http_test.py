@@ -72,7 +72,7 @@ class Responses(unittest.TestCase):
                 (OK + b"Content-Length: 6\r\n\r\nhello", "closed before"),
                 (OK + b"Content-Length: -5\r\n\r\nhello", "invalid Content-Length"),
                 (OK + b"Content-Length: 999999999999\r\n\r\nhello", "response is too large"),
-                (OK + b"Name: " + b"x" * 70000, "head is too large"),
+                (OK + b"Name: " + b"x" * 270000, "head is too large"),
                 (CHUNKED + b"5\r\nhello\r\n", "closed before"),
                 (CHUNKED + b"2\r\nhello\r\n0\r\n\r\n", "invalid chunk"),
                 (CHUNKED + b"ffffffffff\r\nhello", "response is too large"),

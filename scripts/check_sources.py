@@ -57,7 +57,7 @@ FORBIDDEN = [
 
 # Output that bypasses the escaping of stored text, and the files of the program that may write it.
 RAW_OUTPUT = re.compile(r"\bfmt::print\b|\bstd::(cout|cerr|clog|f?printf|f?puts|putchar)\b|\bfwrite\b[^;]*\bstd(out|err)\b")
-RAW_OUTPUT_ALLOWED = ("src/cli/report.cpp", "src/cli/commands/doctor.cpp")
+RAW_OUTPUT_ALLOWED = ("src/cli/report.cpp",)
 # A quote in such a value of a log line would start another field.
 UNESCAPED_LOG_VALUE = re.compile(r'\w=\\?"\{\}\\?"')
 

@@ -67,7 +67,7 @@ void say_error(std::string_view what, std::string_view hint) {
 }
 
 bool agreed(std::string_view question) {
-  prompt(fmt::format("{} [y/N] ", question));
+  prompt(escaped(question) + " [y/N] ");
   char answer[8] = "";
   if (std::fgets(answer, sizeof answer, stdin) == nullptr) return false;
   return answer[0] == 'y' || answer[0] == 'Y';

@@ -1,7 +1,8 @@
 #include "node/standing_faults.hpp"
 
-#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/reported_fault.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "node/control.hpp"
 #include "node/shard.hpp"
 #include "security/access_control.hpp"
@@ -78,13 +79,12 @@ void check_overruled_settings(const SetupSigns& signs, Conditions& found) {
                      Condition::Report::if_since_start});
   };
   const auto staging = [own](const char* command, const std::string& value) {
-    std::vector<std::string> words{"ouro", "cluster", command, own->name, value};
-    if (own->name.starts_with('-') || value.starts_with('-')) words.insert(words.begin() + 3, "--");
-    return shell_command(words);
+    return shell_command(with_operands({"ouro", "cluster", command}, {own->name, value}));
   };
   const NodeConfig& wish = signs.config;
   if (!wish.name.empty() && wish.name != own->name)
-    ignored("name", wish.name, own->name, api::command_on({"ouro", "node", "config"}, own->name));
+    ignored("name", wish.name, own->name,
+            shell_command(with_operands({"ouro", "node", "config"}, {own->name})));
   const cluster::Seat* const seat = cluster::seat(signs.state, signs.self);
   if (seat == nullptr) return;
   const cluster::Seat usual;

@@ -112,6 +112,14 @@ TEST_CASE("what follows from a node being down is marked as its consequence") {
   CHECK(said(situation, "hints_old").caused_by == "node_silent");
 }
 
+TEST_CASE("failing handshakes are a consequence while a node's key is rejected") {
+  Situation situation = healthy();
+  situation.nodes[0].faults = {{"peer_handshakes_failing", "fails", "fix"}};
+  CHECK(said(situation, "peer_handshakes_failing").caused_by.empty());
+  situation.nodes[1].faults = {{"peer_key_rejected", "shares a key", "fix"}};
+  CHECK(said(situation, "peer_handshakes_failing").caused_by == "peer_key_rejected");
+}
+
 TEST_CASE("an advisory fault leaves the cluster healthy") {
   Situation situation = healthy();
   situation.nodes[0].faults = {{.code = "note", .text = "has it", .fix = "fix", .advisory = true}};

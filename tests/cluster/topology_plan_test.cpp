@@ -131,6 +131,8 @@ TEST_CASE("one node that is away holds up a change where a bucket is read from o
   quick.r = 1;
   done(state, SetBucket{"quick", quick});
   CHECK(warns(planned(state, one_away), "(ouro cluster lost n3)"));
+  state.members.at(NodeId(3)).name = "-n;3";
+  CHECK(warns(planned(state, one_away), "(ouro cluster lost -- '-n;3')"));
   CHECK_FALSE(warns(planned(state), "arcs cannot move"));
 }
 

@@ -39,8 +39,8 @@ OPTIONS = {("top",): ["--count", "1"], ("bucket", "recover"): ["--accept-data-lo
            ("cluster", "double"): ["--dry-run"],
            ("security", "init"): ["--dir", FORGED + "ca"],
            ("security", "node"): ["--dir", FORGED + "ca"], ("debug", "bundle"): ["--file", FORGED + "tar"]}
-# They run until they are stopped or for a fixed time, or look at this machine.
-NOT_RUN = {("serve",), ("bench",), ("doctor",)}
+# They run until they are stopped or for a fixed time.
+NOT_RUN = {("serve",), ("bench",)}
 
 
 class Command:
@@ -232,6 +232,15 @@ class AwkwardCluster(unittest.TestCase):
         self.assertFalse(any("forged" in event for event in events))
         started = next(event for event in events if event["msg"] == "node started")
         self.assertEqual((started["node"], started["data"]), (JOINER, str(self.second.directory)))
+
+    def test_audit_records_on_standard_output_are_inert(self):
+        process = self.serve("audited", NODE, "--audit-output", "stdout")
+        self.assertLess(process.node.ask("PUT", "/v1/auth/roles/r", '{"grants":[]}').status, 300)
+        wait_until(lambda: b'"event":"change"' in process.log.read_bytes(), 60, "the change is recorded")
+        process.stop()
+        self.assert_inert(process.log.read_bytes())
+        records = [json.loads(line) for line in process.log.read_bytes().split(b"\n") if line.startswith(b"{")]
+        self.assertEqual({record["node"] for record in records}, {NODE})
 
     def requests_of(self, run):
         self.recorder.requests.clear()

@@ -17,7 +17,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <fstream>
 
 namespace ouro::cli {
@@ -106,6 +105,9 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     const std::string why = answer ? answer->detail : answer.error().message;
     if (const std::string hint = access_hint(answer); !hint.empty())
       findings.push_back({Grade::problem, "no access to the cluster: " + why, hint});
+    else if (answer && answer->code == "starting")
+      findings.push_back({Grade::problem, "the node serves only probes: " + why,
+                          "pass another node with --node to examine the cluster"});
     else
       findings.push_back({Grade::problem, "no node responded: " + why,
                           "start a node, or pass --node to connect to another; a node that runs "
@@ -186,11 +188,11 @@ int doctor(const DoctorArguments& arguments) {
     const std::string grade = names.at(static_cast<std::size_t>(finding.grade));
     document.push_back({{"grade", grade}, {"what", finding.what}, {"fix", finding.fix}});
     if (arguments.reach.json) continue;
-    fmt::print("{}{}{}\n", state_word(grade), std::string(9 - grade.size(), ' '),
-               escaped(finding.what));
-    if (!finding.fix.empty()) fmt::print("         {}\n", escaped(finding.fix));
+    print_text(state_word(grade) + std::string(9 - grade.size(), ' ') + escaped(finding.what) +
+               "\n");
+    if (!finding.fix.empty()) print_text("         " + escaped(finding.fix) + "\n");
   }
-  if (arguments.reach.json) fmt::print("{}\n", document.dump(2));
+  if (arguments.reach.json) print_text(document.dump(2) + "\n");
   return findings.front().grade == Grade::problem ? failed : done;
 }
 

@@ -2,6 +2,8 @@
 
 #include "api/monitoring/overview/advice_words.hpp"
 #include "base/keyring.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -158,6 +160,10 @@ int run_rewrite(const EncryptionArguments& arguments) {
   }
 }
 
+std::string rewrite_command(const std::string& node) {
+  return shell_command(with_operands({"ouro", "encryption", "rewrite"}, {node}));
+}
+
 }  // namespace
 
 void add_encryption(CLI::App& app, Chosen& chosen) {
@@ -237,7 +243,7 @@ std::vector<EncryptionFinding> encryption_findings(const Json& document, bool pl
     if (const std::string error = node.value("rewrite_error", "");
         !error.empty() && error != key_error) {
       findings.push_back({fmt::format("{} could not rewrite its outdated files: {}", name, error),
-                          api::command_on({"ouro", "encryption", "rewrite"}, name)});
+                          rewrite_command(name)});
       continue;
     }
     outdated.push_back(name);
@@ -248,12 +254,11 @@ std::vector<EncryptionFinding> encryption_findings(const Json& document, bool pl
         {api::each_of(plain) + " does not encrypt its files, although other nodes do",
          "restart it with --encryption-key-file"});
   if (!outdated.empty())
-    findings.push_back({fmt::format("{} {} {} in files that are plain or under an old master key",
-                                    api::name_list(outdated), outdated.size() == 1 ? "has" : "have",
-                                    size_text(outdated_bytes)),
-                        outdated.size() == 1
-                            ? api::command_on({"ouro", "encryption", "rewrite"}, outdated.front())
-                            : "ouro encryption rewrite"});
+    findings.push_back(
+        {fmt::format("{} {} {} in files that are plain or under an old master key",
+                     api::name_list(outdated), outdated.size() == 1 ? "has" : "have",
+                     size_text(outdated_bytes)),
+         outdated.size() == 1 ? rewrite_command(outdated.front()) : "ouro encryption rewrite"});
   if (active_keys.empty() || !plain.empty() || !findings.empty()) return findings;
   std::string summary = "every responding node encrypts at rest";
   if (active_keys.size() > 1)

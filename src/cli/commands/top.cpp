@@ -32,8 +32,9 @@ std::string screen_of(const Json& overview) {
                       hints.value("count", 0));
   text += node_table(overview);
   for (const Json& advice : overview.value("advice", Json::array()))
-    text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""),
-                        escaped(advice.value("text", "")), escaped(advice.value("fix", "")));
+    if (!advice.contains("caused_by"))
+      text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""),
+                          escaped(advice.value("text", "")), escaped(advice.value("fix", "")));
   return text;
 }
 

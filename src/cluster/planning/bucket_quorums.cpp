@@ -1,5 +1,6 @@
 #include "cluster/planning/bucket_quorums.hpp"
 
+#include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/quorum_needs.hpp"
@@ -108,9 +109,8 @@ std::string lowering_command(const UnmetQuorum& quorum) {
   if (quorum.bucket.empty())
     return shell_command({"ouro", "api", "PUT", "/v1/buckets",
                           R"({"defaults":{")" + property + "\":" + value + "}}"});
-  std::vector<std::string> words{"ouro", "bucket", "set", quorum.bucket, property + "=" + value};
-  if (quorum.bucket.starts_with('-')) words.insert(words.begin() + 3, "--");
-  return shell_command(words);
+  return shell_command(
+      with_operands({"ouro", "bucket", "set"}, {quorum.bucket, property + "=" + value}));
 }
 
 }  // namespace ouro::cluster

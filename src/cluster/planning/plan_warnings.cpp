@@ -1,5 +1,7 @@
 #include "cluster/planning/plan_warnings.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
@@ -91,12 +93,13 @@ void warn_of_absence(std::vector<std::string>& warnings, const State& state, con
       warnings.push_back(title(state, node) +
                          " is unreachable and is staged to join: the change will wait for it");
   if (stuck == 0) return;
-  std::string names;
-  for (const NodeId node : missing) names += " " + state.members.at(node).name;
+  std::vector<std::string> names;
+  names.reserve(missing.size());
+  for (const NodeId node : missing) names.push_back(state.members.at(node).name);
   warnings.push_back(std::to_string(stuck) +
                      " arcs cannot move because too many of their owners are unreachable: restart "
-                     "them, or declare them lost (ouro cluster lost" +
-                     names + ")");
+                     "them, or declare them lost (" +
+                     shell_command(with_operands({"ouro", "cluster", "lost"}, names)) + ")");
 }
 
 void warn_of_oversized_quorums(std::vector<std::string>& warnings, const State& state,

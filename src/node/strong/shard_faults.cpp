@@ -1,7 +1,8 @@
 #include "node/strong/shard_faults.hpp"
 
-#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/reported_fault.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -35,7 +36,7 @@ constexpr std::array<ShardFaultKind, 4> shard_fault_kinds{{
 }};
 
 std::string shards_command(const strong::ReplicaReport& replica) {
-  return api::command_on({"ouro", "bucket", "shards"}, replica.bucket);
+  return shell_command(with_operands({"ouro", "bucket", "shards"}, {replica.bucket}));
 }
 
 // One fault for each voter, so that the reports of all leaders about it can be merged.

@@ -1,6 +1,7 @@
 #include "node/upkeep/corruption_repair.hpp"
 
-#include "api/monitoring/overview/advice_words.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/state/identity.hpp"
 #include "kv/flow/on_lane.hpp"
 #include "kv/storage/tables.hpp"
@@ -22,9 +23,10 @@ api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
   const std::string text = fmt::format("{} is corrupt, and reads of the damaged blocks fail: {}",
                                        file.path, why.message);
   if (why.code == ErrorCode::not_found)
-    return {text, fmt::format("restore a backup, or stop the node and run `{}`, "
-                              "which discards the damaged blocks",
-                              api::command_on({"ouro", "engine", "repair"}, directory))};
+    return {text,
+            fmt::format("restore a backup, or stop the node and run `{}`, "
+                        "which discards the damaged blocks",
+                        shell_command(with_operands({"ouro", "engine", "repair"}, {directory})))};
   if (why.code == ErrorCode::unreachable)
     return {text, "start the other replicas; the node then repairs the file automatically"};
   return {text, "check the disk; the node retries the repair automatically"};

@@ -2,6 +2,8 @@
 
 #include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/node_advice.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -171,8 +173,10 @@ class Rules {
           "ouro api GET /v1/overview");
   }
 
+  // A node that cannot open its storage responds only to probes.
   void absences() {
     std::vector<std::string> down;
+    std::string first_url;
     Duration shortest = silent_long;
     for (const NodeSituation& node : now_.nodes) {
       if (node.lost) {
@@ -180,23 +184,27 @@ class Rules {
         say(Severity::warning, "node_lost",
             fmt::format("{} was declared lost and is still a member: remove or replace it",
                         node.name),
-            command_on({"ouro", "cluster", node.status == "staged" ? "unstage" : "leave"},
-                       node.name));
+            shell_command(with_operands(
+                {"ouro", "cluster", node.status == "staged" ? "unstage" : "leave"}, {node.name})));
       } else if (node.silent_for && *node.silent_for >= silent_long) {
         say(Severity::warning, "node_silent",
-            fmt::format("{} has been down for {}: restart it, or replace it with another node",
-                        node.name, words(*node.silent_for)),
-            command_on({"ouro", "cluster", "replace"}, node.name, {"--with", "NEW_NODE"}));
+            fmt::format("{} has been down for {}: restart it, or replace it with another node. If "
+                        "it runs, {}/readyz says why it does not serve",
+                        node.name, words(*node.silent_for), node.url),
+            shell_command(with_operands({"ouro", "cluster", "replace"}, {node.name},
+                                        {"--with", "NEW_NODE"})));
       } else if (node.silent_for) {
+        if (down.empty()) first_url = node.url;
         down.push_back(node.name);
         shortest = std::min(shortest, *node.silent_for);
       }
     }
     if (down.empty()) return;
     say(Severity::warning, "node_down",
-        fmt::format("{} has been unreachable for {}: other nodes store its writes as hints",
+        fmt::format("{} has been unreachable for {}: other nodes store its writes as hints. If it "
+                    "runs, its /readyz says why it does not serve",
                     each_of(down), words(shortest)),
-        "ouro cluster status");
+        shell_command({"ouro", "api", "GET", "/readyz", "--node", first_url}));
   }
 
   void clock(const NodeSituation& node) {

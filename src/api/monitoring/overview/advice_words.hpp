@@ -1,7 +1,5 @@
-// The parts of advice that contain names: lists of nodes, and commands to paste. Pure.
+// Lists of nodes in the sentences of advice. Pure.
 #pragma once
-
-#include "base/shell_words.hpp"
 
 #include <cstddef>
 #include <string>
@@ -25,16 +23,6 @@ inline std::string name_list(const std::vector<std::string>& names) {
 /// A subject that takes a verb in the singular: "n1", or "each of n1 and n2".
 inline std::string each_of(const std::vector<std::string>& names) {
   return (names.size() > 1 ? "each of " : "") + name_list(names);
-}
-
-/// The shell command `words NAME options`. The name is never read as an option.
-inline std::string command_on(std::vector<std::string> words, const std::string& name,
-                              const std::vector<std::string>& options = {}) {
-  const bool looks_like_option = name.starts_with('-');
-  if (!looks_like_option) words.push_back(name);
-  words.insert(words.end(), options.begin(), options.end());
-  if (looks_like_option) words.insert(words.end(), {"--", name});
-  return shell_command(words);
 }
 
 }  // namespace ouro::api

@@ -2,6 +2,8 @@
 
 #include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/reported_fault.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -29,6 +31,8 @@ constexpr std::array faults_with_examples{"shard_degraded"sv, "shard_forgot"sv, 
 /// Only a metadata leader can end them.
 constexpr std::array faults_without_leader{"admin_token_not_enrolled"sv, "metadata_lost"sv,
                                            "not_registered"sv};
+/// What the other nodes see of a node whose key they reject.
+constexpr std::array faults_of_rejected_key{"node_rejects_requests"sv, "peer_handshakes_failing"sv};
 
 template <class Codes>
 bool is_among(const Codes& codes, std::string_view code) {
@@ -84,6 +88,10 @@ class SharedFaults {
 
   std::string cause_of(const NodeFault& fault) const {
     if (!situation_.has_leader && is_among(faults_without_leader, fault.code)) return "no_leader";
+    if (is_among(faults_of_rejected_key, fault.code) &&
+        std::ranges::any_of(
+            groups_, [](const Group& group) { return group.first.code == "peer_key_rejected"; }))
+      return "peer_key_rejected";
     if (fault.code != "shard_degraded") return {};
     for (const NodeSituation& node : situation_.nodes)
       // Release 0.2.0 does not say which voter is missing.
@@ -102,17 +110,16 @@ void add_storage_faults(const NodeSituation& node, SharedFaults& shared) {
     shared.add(node, Severity::critical,
                {"storage_failed", "rejects writes: " + node.storage_problem,
                 node.storage_remedy.empty()
-                    ? command_on({"ouro", "node", "logs"}, node.name, {"--level", "warn"})
+                    ? shell_command(
+                          with_operands({"ouro", "node", "logs"}, {node.name}, {"--level", "warn"}))
                     : node.storage_remedy});
   if (node.disk_free >= disk_low) return;
-  const bool is_option = node.name.starts_with('-');
   shared.add(node, node.disk_free < disk_nearly_full ? Severity::critical : Severity::warning,
              {"disk_low",
               fmt::format(
                   "has {:.0f} % of its disk free: free disk space, add a node, or lower its weight",
                   node.disk_free * 100),
-              is_option ? shell_command({"ouro", "cluster", "weight", "--", node.name, "WEIGHT"})
-                        : shell_command({"ouro", "cluster", "weight", node.name, "WEIGHT"})});
+              shell_command(with_operands({"ouro", "cluster", "weight"}, {node.name, "WEIGHT"}))});
 }
 
 void add_limit_faults(const NodeSituation& node, SharedFaults& shared) {

@@ -3,8 +3,9 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
-#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
 
@@ -146,17 +147,20 @@ class Overview {
       if (other.host != down.host || other.peer_port != down.peer_port || !is_up(other.id) ||
           parts_.state->table.seats.contains(other.id))
         continue;
-      situation.faults.push_back({.code = "address_reused",
-                                  .text = "is down, and the new node " + other.name +
-                                          " has its address: if its data is gone, declare it lost "
-                                          "and replace it with that node",
-                                  .fix = command_on({"ouro", "cluster", "lost"}, down.name)});
+      situation.faults.push_back(
+          {.code = "address_reused",
+           .text = "is down, and the new node " + other.name +
+                   " has its address: if its data is gone, declare it lost "
+                   "and replace it with that node",
+           .fix = shell_command(with_operands({"ouro", "cluster", "lost"}, {down.name}))});
     }
   }
 
   Json entry(const cluster::Node& node) {
     NodeSituation situation;
     situation.name = node.name;
+    situation.url =
+        (parts_.https ? "https://" : "http://") + address_text(node.host, node.http_port);
     const auto status = cluster::status(*parts_.state, node.id);
     if (status) situation.status = cluster::name(*status);
     const cluster::Member* const member = cluster::member(*parts_.state, node.id);
@@ -172,18 +176,17 @@ class Overview {
     const double share = static_cast<double>(arcs) / parts_.view->ring().arc_count();
     situation.load = node.weight > 0 ? share * static_cast<double>(all_weight_) / node.weight : 1;
 
-    Json entry{
-        {"name", node.name},
-        {"id", to_integer(node.id)},
-        {"http", (parts_.https ? "https://" : "http://") + address_text(node.host, node.http_port)},
-        {"zone", node.zone},
-        {"weight", node.weight},
-        {"status", situation.status},
-        {"state", word(state)},
-        {"degraded", situation.slow},
-        {"reachable", self || parts_.reachable(node.id)},
-        {"share", share},
-        {"arcs", arcs}};
+    Json entry{{"name", node.name},
+               {"id", to_integer(node.id)},
+               {"http", situation.url},
+               {"zone", node.zone},
+               {"weight", node.weight},
+               {"status", situation.status},
+               {"state", word(state)},
+               {"degraded", situation.slow},
+               {"reachable", self || parts_.reachable(node.id)},
+               {"share", share},
+               {"arcs", arcs}};
     add_vitals(entry, situation);
     if (situation.silent_for && !situation.lost) look_for_successor(node, situation);
     now_.nodes.push_back(std::move(situation));
@@ -206,8 +209,9 @@ class Overview {
     // A timeout may be load, but a node that is up should accept connections on every lane.
     if (stale && error == "unreachable" && !situation.silent_for)
       situation.faults.push_back({.code = "node_rejects_requests",
-                                  .text = "is up, but requests to it fail, so its own faults are "
-                                          "unknown: run ouro doctor against it, and read the log",
+                                  .text = "rejects requests, so its own faults are unknown: unless "
+                                          "it has just stopped, run ouro doctor against it, and "
+                                          "read the log",
                                   .fix = "ouro node logs --level warn",
                                   .advisory = true});
     if (stale) return;

@@ -1,5 +1,6 @@
 // Disks fill up, file descriptors run out and blocks rot while clients write. Once the faults are
 // gone, every node must accept writes and the replicas must converge, without any restart.
+// Disks also return I/O errors, after which only the affected nodes are restarted.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_RESOURCE_COUNT=M runs M seeds from there.
 #include "tests/node/disk_probe.hpp"
@@ -7,27 +8,59 @@
 
 #include <cstdlib>
 #include <memory>
+#include <set>
 
 namespace ouro::node::resource_faults_test {
 
 using namespace std::chrono_literals;
 
 constexpr Duration fault_time = 12s;
+/// Long enough for a node to exit and to fail again.
+constexpr Duration io_fault_time = 35s;
 
 std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
   const char* text = std::getenv(variable);
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
-/// Changes the fault of a random node a few times per second.
+/// What the runs went through, so that a test can tell that its faults had an effect.
+struct Effects {
+  double suspensions = 0;
+  unsigned exits = 0;
+  unsigned manual_restarts = 0;
+};
+
+/// Changes the fault of a random node a few times per second, and restarts the nodes that exit.
 class ResourceFaults {
  public:
-  ResourceFaults(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {
+  ResourceFaults(SimCluster& cluster, std::uint64_t seed, bool io_errors)
+      : cluster_(cluster), random_(seed), duration_(io_errors ? io_fault_time : fault_time) {
     // One node only: with two damaged replicas, acknowledged writes may really be lost.
-    if (cluster.nodes().size() >= 3 && random_.one_in(2)) rotting_ = any_node();
-    for (Duration at = 1s; at < fault_time; at += 100ms * static_cast<int>(1 + random_.below(8)))
-      cluster.scheduler().add(sim::outside, cluster.scheduler().now() + at,
-                              sim::Scheduler::Handler([this] { inject(); }));
+    if (!io_errors && cluster.nodes().size() >= 3 && random_.one_in(2)) rotting_ = any_node();
+    for (Duration at = 1s; at < duration_; at += 100ms * static_cast<int>(1 + random_.below(8)))
+      schedule(at, &ResourceFaults::inject);
+    if (!io_errors) return;
+    const auto seconds = static_cast<std::uint64_t>(duration_ / 1s);
+    for (std::uint64_t left = 1 + random_.below(3); left > 0; --left)
+      schedule(1s * static_cast<int>(random_.below(seconds)), &ResourceFaults::inject_io_errors);
+    for (Duration at = 1s; at < duration_; at += 1s) schedule(at, &ResourceFaults::supervise);
+  }
+
+  Duration duration() const { return duration_; }
+
+  /// As an operator does once the faults are gone: restarts the nodes whose storage has failed.
+  void finish(Effects& effects) {
+    supervise();
+    for (const NodeId node : cluster_.nodes()) {
+      if (!had_io_error_.contains(node) || !cluster_.ready(node)) continue;
+      if (!DiskProbe{cluster_, node}.says("/readyz", "storage failed")) continue;
+      restart(node);
+      ++effects.manual_restarts;
+    }
+    REQUIRE(cluster_.wait(30s, [&] { return cluster_.serving() == cluster_.nodes(); }));
+    for (const NodeId node : exited_) CHECK(exited_.count(node) == 1);
+    if (cluster_.nodes().size() == 1) CHECK(exited_.empty());
+    effects.exits += static_cast<unsigned>(exited_.size());
   }
 
   void remove(NodeId node) {
@@ -37,6 +70,36 @@ class ResourceFaults {
 
  private:
   NodeId any_node() { return cluster_.nodes()[random_.below(cluster_.nodes().size())]; }
+
+  void schedule(Duration after, void (ResourceFaults::*step)()) {
+    cluster_.scheduler().add(sim::outside, cluster_.scheduler().now() + after,
+                             sim::Scheduler::Handler([this, step] { (this->*step)(); }));
+  }
+
+  // A node without an I/O error has no reason to end, and stays down so that the test fails.
+  void supervise() {
+    for (const NodeId node : cluster_.nodes()) {
+      if (!cluster_.failure(node) || !had_io_error_.contains(node)) continue;
+      // Otherwise another fault has hit it while it was starting.
+      if (cluster_.ready(node)) exited_.insert(node);
+      restart(node);
+    }
+  }
+
+  void restart(NodeId node) {
+    if (random_.one_in(2))
+      cluster_.kill(node);
+    else
+      cluster_.power_loss(node, sim::random_crash_policy(random_));
+    remove(node);
+    cluster_.start(node);
+  }
+
+  void inject_io_errors() {
+    const NodeId node = any_node();
+    had_io_error_.insert(node);
+    cluster_.machine(node).disk().fail_when(sporadic(ErrorCode::io, random_.next()));
+  }
 
   void inject() {
     const DiskProbe probe{cluster_, any_node()};
@@ -48,7 +111,7 @@ class ResourceFaults {
       case 1:
         return probe.disk().fail_when(no_descriptors);
       case 2:
-        return probe.disk().fail_when(sporadic_no_space(random_.next()));
+        return probe.disk().fail_when(sporadic(ErrorCode::no_space, random_.next()));
       default:
         return;
     }
@@ -69,18 +132,21 @@ class ResourceFaults {
   }
 
   /// Also hits syncs, as on a thinly provisioned volume.
-  static sim::FileSystem::FailWhen sporadic_no_space(std::uint64_t seed) {
-    return [random = std::make_shared<SeededRandom>(seed)](sim::Operation operation,
-                                                           const std::string&) {
-      const bool fails =
-          sim::changes_disk(operation) && operation != sim::Operation::remove && random->one_in(10);
-      return fails ? std::optional(ErrorCode::no_space) : std::nullopt;
+  static sim::FileSystem::FailWhen sporadic(ErrorCode code, std::uint64_t seed) {
+    return [code, random = std::make_shared<SeededRandom>(seed)](sim::Operation operation,
+                                                                 const std::string&) {
+      const bool is_spared = operation == sim::Operation::remove && code == ErrorCode::no_space;
+      const bool fails = sim::changes_disk(operation) && !is_spared && random->one_in(10);
+      return fails ? std::optional(code) : std::nullopt;
     };
   }
 
   SimCluster& cluster_;
   SeededRandom random_;
+  Duration duration_;
   NodeId rotting_{};
+  std::set<NodeId> had_io_error_;
+  std::multiset<NodeId> exited_;
 };
 
 bool accepts_write_on_all_replicas(SimCluster& cluster, NodeId at, const std::string& key) {
@@ -95,8 +161,7 @@ bool accepts_write_on_all_replicas(SimCluster& cluster, NodeId at, const std::st
   return written && *written && (**written).has_value();
 }
 
-/// Returns how often a write was interrupted.
-double run_with_faults(std::uint64_t seed) {
+void run_with_faults(std::uint64_t seed, bool io_errors, Effects& effects) {
   SeededRandom shape(seed);
   constexpr unsigned sizes[] = {1, 3, 3, 3, 5};
   SimCluster cluster(seed, {.nodes = sizes[shape.below(std::size(sizes))],
@@ -104,13 +169,13 @@ double run_with_faults(std::uint64_t seed) {
                             .random_encryption = true});
   REQUIRE(cluster.wait(30s, [&] { return cluster.serving() == cluster.nodes(); }));
   Workload workload(cluster, shape.next());
-  ResourceFaults faults(cluster, shape.next());
-  workload.run(3, fault_time);
+  ResourceFaults faults(cluster, shape.next(), io_errors);
+  workload.run(3, faults.duration());
   for (const NodeId node : cluster.nodes()) faults.remove(node);
   cluster.scheduler().run_for(3s);
+  if (io_errors) faults.finish(effects);
   REQUIRE(DiskProbe{cluster, cluster.nodes().front()}.compact_all());
   cluster.scheduler().run_for(3s);
-  double suspensions = 0;
   for (const NodeId node : cluster.nodes()) {
     const DiskProbe probe{cluster, node};
     CAPTURE(to_integer(node), cluster.failure(node) ? cluster.failure(node)->message : "");
@@ -118,7 +183,7 @@ double run_with_faults(std::uint64_t seed) {
     const bool sound = cluster.wait(60s, [&] { return probe.is_sound(); });
     CAPTURE(std::string(probe.ask("/readyz").body.view()));
     REQUIRE(sound);
-    suspensions += probe.metric("suspensions");
+    effects.suspensions += probe.metric("suspensions");
   }
   for (const NodeId node : cluster.nodes())
     for (int i = 0; i < 4; ++i)
@@ -134,19 +199,30 @@ double run_with_faults(std::uint64_t seed) {
   for (const NodeId node : cluster.nodes())
     if (!cluster.running(node)) cluster.start(node);
   CHECK(cluster.wait(30s, [&] { return cluster.serving() == cluster.nodes(); }));
-  return suspensions;
+}
+
+/// Nothing if too few seeds ran for their effects to be certain.
+std::optional<Effects> run_seeds(std::uint64_t usual_count, bool io_errors) {
+  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
+  const std::uint64_t count =
+      setting("OURO_RESOURCE_COUNT", std::getenv("OURO_SIM_SEED") != nullptr ? 1 : usual_count);
+  Effects effects;
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    INFO("replay with OURO_SIM_SEED=" << seed);
+    run_with_faults(seed, io_errors, effects);
+  }
+  return count >= 10 ? std::optional(effects) : std::nullopt;
 }
 
 TEST_CASE("nodes recover from resource faults without a restart") {
-  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
-  const std::uint64_t count =
-      setting("OURO_RESOURCE_COUNT", std::getenv("OURO_SIM_SEED") != nullptr ? 1 : 40);
-  double suspensions = 0;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    INFO("replay with OURO_SIM_SEED=" << seed);
-    suspensions += run_with_faults(seed);
+  if (const std::optional<Effects> effects = run_seeds(40, false)) CHECK(effects->suspensions > 0);
+}
+
+TEST_CASE("nodes recover from resource faults and I/O errors by restarting") {
+  if (const std::optional<Effects> effects = run_seeds(20, true)) {
+    CHECK(effects->exits > 0);
+    CHECK(effects->manual_restarts > 0);
   }
-  if (count >= 10) CHECK(suspensions > 0);
 }
 
 }  // namespace ouro::node::resource_faults_test

@@ -2,10 +2,15 @@
 """How both Python clients read what proxies and broken servers send."""
 import asyncio
 import contextlib
+import gzip
 import itertools
 import socket
+import ssl
+import subprocess
+import tempfile
 import threading
 import unittest
+import zlib
 
 from python_client import ouro
 
@@ -14,8 +19,12 @@ CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n"
 REJECTED = b'{"code":"too_large","retryable":false,"indeterminate":false}'
 
 
+def encoded(coding, body):
+    return OK + b"Content-Encoding: %s\r\nContent-Length: %d\r\n\r\n%s" % (coding, len(body), body)
+
+
 @contextlib.contextmanager
-def server(response, piece):
+def server(response, piece, tls=None):
     """Sends `response` in pieces after the head of each connection's first request, and no more."""
     def serve(listener):
         while True:
@@ -23,6 +32,10 @@ def server(response, piece):
                 connection, _ = listener.accept()
             except OSError:
                 return
+            try:
+                connection = tls.wrap_socket(connection, server_side=True) if tls else connection
+            except OSError:
+                continue
             with connection, contextlib.suppress(OSError), connection.makefile("rb") as request:
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 while request.readline().strip():
@@ -42,14 +55,14 @@ def server(response, piece):
             thread.join()
 
 
-def blocking(address, call):
-    with ouro.Client(address, discover=False, timeout=30, attempt_timeout=30) as client:
+def blocking(address, call, **options):
+    with ouro.Client(address, discover=False, timeout=30, attempt_timeout=30, **options) as client:
         return call(client.bucket("b"))
 
 
-def with_asyncio(address, call):
+def with_asyncio(address, call, **options):
     async def run():
-        async with ouro.AsyncClient(address, discover=False, timeout=30, attempt_timeout=30) as client:
+        async with ouro.AsyncClient(address, discover=False, timeout=30, attempt_timeout=30, **options) as client:
             return await call(client.bucket("b"))
     return asyncio.run(run())
 
@@ -62,9 +75,31 @@ class Responses(unittest.TestCase):
                 CHUNKED + b"5\r\nhello\r\n0\r\nTrailer: 1\r\n\r\n",
                 b"HTTP/1.0 200 OK\r\n\r\nhello",
                 b"HTTP/1.1 103 Early Hints\r\nLink: <a>\r\n\r\nHTTP/1.1 200\r\nContent-Length: 5\r\n\r\nhello",
+                encoded(b"gzip", gzip.compress(b"hello")),
+                encoded(b"Deflate", zlib.compress(b"hello")),
         ], (1, 1000), (blocking, with_asyncio)):
             with self.subTest(response=response, client=client.__name__), server(response, piece) as address:
                 self.assertEqual(client(address, lambda bucket: bucket.get("k")).value, b"hello")
+
+    def test_a_head_may_hold_all_the_metadata_of_a_value(self):
+        meta = b"".join(b"Ouro-Meta-%d: %s\r\n" % (number, b"x" * 1000) for number in range(70))
+        for client in (blocking, with_asyncio):
+            with server(OK + meta + b"Content-Length: 0\r\n\r\n", 1 << 20) as address:
+                self.assertEqual(len(client(address, lambda bucket: bucket.get("k")).values[0].meta), 70)
+
+    def test_the_common_name_identifies_a_server_only_if_its_certificate_has_no_dns_name(self):
+        for names, client in itertools.product(([], ["-addext", "subjectAltName=DNS:other"]), (blocking, with_asyncio)):
+            with self.subTest(names=names, client=client.__name__), tempfile.TemporaryDirectory() as folder:
+                subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=localhost",
+                                "-keyout", "key", "-out", "crt", *names], cwd=folder, check=True, capture_output=True)
+                tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+                tls.load_cert_chain(f"{folder}/crt", f"{folder}/key")
+                with server(encoded(b"identity", b"hello"), 1000, tls) as address:
+                    try:
+                        result = client(address, lambda bucket: bucket.get("k"), ca_file=f"{folder}/crt").value
+                    except ouro.NotApplied as error:
+                        result = error.code
+                self.assertEqual(result, "untrusted" if names else b"hello")
 
     def test_a_broken_response_is_never_taken_for_a_value(self):
         for (response, detail), client in itertools.product([
@@ -73,6 +108,11 @@ class Responses(unittest.TestCase):
                 (OK + b"Content-Length: -5\r\n\r\nhello", "invalid Content-Length"),
                 (OK + b"Content-Length: 999999999999\r\n\r\nhello", "response is too large"),
                 (OK + b"Name: " + b"x" * 270000, "head is too large"),
+                (OK + b"Content-Length: 5\r\nContent-Length: 4\r\n\r\nhello", "invalid Content-Length"),
+                (OK + b"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", "unsupported Transfer-Encoding"),
+                (encoded(b"br", b"hello"), "unsupported Content-Encoding"),
+                (encoded(b"gzip", b"hello"), "cannot be decompressed"),
+                (encoded(b"gzip", gzip.compress(b"hello")[:-4]), "cannot be decompressed"),
                 (CHUNKED + b"5\r\nhello\r\n", "closed before"),
                 (CHUNKED + b"2\r\nhello\r\n0\r\n\r\n", "invalid chunk"),
                 (CHUNKED + b"ffffffffff\r\nhello", "response is too large"),

@@ -36,8 +36,6 @@ class Connections:
     def __init__(self, runtime: Runtime, node: Node, tls: ssl.SSLContext | None) -> None:
         self._runtime, self._node = runtime, node
         self._tls = (tls or ssl.create_default_context()) if node.tls else None
-        if self._tls:
-            self._tls.hostname_checks_common_name = False
         self._idle: deque[Connection] = deque()
         self._generation = 0  # connections of an earlier one are not reused
         self._next_drop = 0.0

@@ -1,5 +1,6 @@
 """One HTTP/1.1 exchange on a Stream (RFC 9112). The standard library has no HTTP client for asyncio."""
 import re
+import zlib
 from dataclasses import dataclass
 
 from ._runtime import Limit, Stream, StreamError
@@ -24,7 +25,7 @@ class HttpResponse:
 
 def encode_request(method: str, target: str, headers: dict[str, str], body: bytes | None) -> bytes:
     """`target` is percent-encoded. Header values are sent as UTF-8. Raises ValueError."""
-    lines = [f"{method} {target} HTTP/1.1", "Accept-Encoding: identity"]
+    lines = [f"{method} {target} HTTP/1.1", "Accept-Encoding: identity", "User-Agent: ouro-client"]
     for name, value in headers.items():
         if not HEADER_NAME.fullmatch(name) or CONTROL.search(value):
             raise ValueError(f"the header {name!r} has an invalid name, or a control character in its value")
@@ -84,6 +85,23 @@ def _check_size(size: int) -> None:
         raise StreamError("the response is too large")
 
 
+def _decoded(body: bytes, coding: str) -> bytes:
+    """Some proxies compress although the request does not allow it. The result must never pass for the value."""
+    if not body or coding in ("", "identity"):
+        return body
+    if coding not in ("gzip", "x-gzip", "deflate"):
+        raise StreamError("the response has an unsupported Content-Encoding")
+    inflater = zlib.decompressobj(zlib.MAX_WBITS | 32)  # detects the header of either format
+    try:
+        plain = inflater.decompress(body, BODY_BYTES_MAX + 1)
+    except zlib.error as error:
+        raise StreamError("the response cannot be decompressed") from error
+    _check_size(len(plain))
+    if not inflater.eof or inflater.unused_data:
+        raise StreamError("the response cannot be decompressed")
+    return plain
+
+
 async def _read_response(reader: _Reader, reusable: bool) -> HttpResponse:
     status = 100
     while status < 200:
@@ -91,18 +109,22 @@ async def _read_response(reader: _Reader, reusable: bool) -> HttpResponse:
         if not (start := STATUS_LINE.fullmatch(first)):
             raise StreamError("the response is not HTTP/1.1")
         status, reusable = int(start[2]), reusable and start[1] == b"1"
-    fields = [to_text(line).partition(":") for line in lines]
-    headers = {name.lower(): value.strip(" \t") for name, _, value in fields}
+    parts = [to_text(line).partition(":") for line in lines]
+    fields = [(name.lower(), value.strip(" \t")) for name, _, value in parts]
+    headers, lengths = dict(fields), {value for name, value in fields if name == "content-length"}
     if status in (204, 304):
         body = b""
-    elif headers.get("transfer-encoding", "").lower() == "chunked":
+    elif "transfer-encoding" in headers:
+        if headers["transfer-encoding"].lower() != "chunked":
+            raise StreamError("the response has an unsupported Transfer-Encoding")
         body = await reader.chunks()
-    elif "content-length" not in headers:
+    elif not lengths:
         body, reusable = await reader.rest(), False
-    elif CONTENT_LENGTH.fullmatch(headers["content-length"]):
+    elif len(lengths) == 1 and CONTENT_LENGTH.fullmatch(headers["content-length"]):
         body = await reader.exactly(int(headers["content-length"]))
     else:
         raise StreamError("the response has an invalid Content-Length")
+    body = _decoded(body, headers.get("content-encoding", "").lower())
     closes = "close" in headers.get("connection", "").lower()
     return HttpResponse(status, headers, body, reusable and not closes and not reader.buffer)
 

@@ -10,7 +10,7 @@ from ._transport import Request, Response, Transport
 from ._wire import Json, bucket_path, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .operations import Compare, Op, Result, TransactionResult
-from .streams import AsyncScan, AsyncWatch
+from .streams import AsyncScan, AsyncWatch, scan_query
 from .values import Change, Data, Entry, Value, WriteOptions, Written, to_bytes
 
 
@@ -122,18 +122,14 @@ class AsyncBucket:
     def scan(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"", values: bool = False,
              reverse: bool = False, snapshot: bool = False, page_size: int = 1000, consistency: str = "",
              timeout: float | None = None) -> AsyncScan:
-        flags = {name: "1" for name, on in [("values", values), ("reverse", reverse), ("snapshot", snapshot)] if on}
-        query: dict[str, Data] = {"prefix": prefix, "start": start, "end": end, "limit": str(page_size),
-                                  "consistency": consistency, **flags}
-        return AsyncScan(self._transport, Request("GET", bucket_path("kv", self.name), query, timeout=timeout))
+        query = scan_query(prefix, start, end, page_size, consistency, values=values, reverse=reverse,
+                           snapshot=snapshot)
+        return AsyncScan(self._transport, bucket_path("kv", self.name), query, timeout)
 
     async def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False,
                     timeout: float | None = None) -> AsyncWatch:
-        query: dict[str, Data] = {"feed": "longpoll", "prefix": prefix, "values": "1" if values else ""}
-        watch = AsyncWatch(self._transport, Request("GET", bucket_path("watch", self.name), query, long_poll=True,
-                                                    sends_timeout=False, timeout=timeout), since)
-        await watch._poll(0.001)  # turns "now" into a cursor before the caller goes on
-        return watch
+        watch = AsyncWatch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout)
+        return await watch._start()
 
     def _write_request(self, method: str, key: Data, options: WriteOptions, timeout: float | None) -> Request:
         query: dict[str, Data] = {"key": to_bytes(key), "consistency": options.consistency,

@@ -2,10 +2,13 @@
 from collections.abc import Callable, Iterable, Sequence
 
 from ._blocking_runtime import run
+from ._lease import Fence
+from ._transport import Transport
+from ._wire import bucket_path
 from .async_bucket import AsyncBucket
 from .errors import Error
 from .operations import Compare, Op, Result, TransactionResult
-from .streams import Scan, Watch
+from .streams import Scan, Watch, scan_query
 from .values import Change, Data, Entry, WriteOptions, Written
 
 
@@ -16,8 +19,8 @@ class Bucket:
     OutcomeUnknown. Each write carries an idempotency key, so its retries apply it at most once.
     """
 
-    def __init__(self, core: AsyncBucket) -> None:
-        self.name, self._core = core.name, core
+    def __init__(self, transport: Transport, name: str, fence: Fence | None = None) -> None:
+        self.name, self._transport, self._core = name, transport, AsyncBucket(transport, name, fence)
 
     def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
         """A key that does not exist gives an Entry without values."""
@@ -65,8 +68,9 @@ class Bucket:
 
         The timeout applies to each page.
         """
-        return Scan(self._core.scan(prefix, start=start, end=end, values=values, reverse=reverse, snapshot=snapshot,
-                                    page_size=page_size, consistency=consistency, timeout=timeout))
+        query = scan_query(prefix, start, end, page_size, consistency, values=values, reverse=reverse,
+                           snapshot=snapshot)
+        return Scan(self._transport, bucket_path("kv", self.name), query, timeout)
 
     def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False,
               timeout: float | None = None) -> Watch:
@@ -75,7 +79,7 @@ class Bucket:
         `since` may also be "0" for all existing keys first, Watch.cursor or Scan.since. With `values`, which needs
         the permission to read, put events carry their values. The timeout bounds the retries of each poll.
         """
-        return Watch(run(self._core.watch(prefix, since=since, values=values, timeout=timeout)))
+        return Watch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout)
 
 
 def core_of(bucket: Bucket) -> AsyncBucket:

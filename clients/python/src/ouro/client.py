@@ -58,7 +58,7 @@ class Client(_BaseClient):
     _runtime = BlockingRuntime()
 
     def bucket(self, name: str) -> Bucket:
-        return Bucket(AsyncBucket(self._transport, name))
+        return Bucket(self._transport, name)
 
     def create_bucket(self, name: str, *, timeout: float | None = None, **properties: Property) -> Bucket:
         """Creates the bucket with properties such as conflict="strong", unless it is configured already.

@@ -97,7 +97,8 @@ class Lock:
         self._core = AsyncLock(core_of(bucket), name, ttl=ttl, wait=wait, timeout=timeout)
         try:
             run(self._core.acquire())
-            self.token, self.lease, self.fenced = self._core.token, self._core.lease, Bucket(self._core.fenced)
+            self.token, self.lease = self._core.token, self._core.lease
+            self.fenced = Bucket(bucket._transport, bucket.name, self._core.fenced._fence)
         except BaseException:  # an interrupt just after the lock was granted
             self.__exit__()
             raise

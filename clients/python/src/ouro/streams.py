@@ -32,12 +32,18 @@ class Item:
                     document.get("siblings", 1))
 
 
+def scan_query(prefix: Data, start: Data, end: Data, page_size: int, consistency: str,
+               **flags: bool) -> dict[str, Data]:
+    return {"prefix": prefix, "start": start, "end": end, "limit": str(page_size), "consistency": consistency,
+            **{name: "1" for name, on in flags.items() if on}}
+
+
 class AsyncScan(AsyncIterator[Item]):
     """Scan for asyncio. After a cancellation too, iterating again continues the scan."""
 
-    def __init__(self, transport: Transport, request: Request) -> None:
+    def __init__(self, transport: Transport, path: str, query: dict[str, Data], timeout: float | None = None) -> None:
         self.since = ""
-        self._transport, self._request, self._more = transport, request, True
+        self._transport, self._request, self._more = transport, Request("GET", path, query, timeout=timeout), True
         self._page: deque[Item] = deque()
 
     async def __anext__(self) -> Item:
@@ -56,8 +62,8 @@ class AsyncScan(AsyncIterator[Item]):
 class Scan(Iterator[Item]):
     """Fetches a page at a time. After an Error, iterating again continues the scan."""
 
-    def __init__(self, core: AsyncScan) -> None:
-        self._core = core
+    def __init__(self, transport: Transport, path: str, query: dict[str, Data], timeout: float | None = None) -> None:
+        self._core = AsyncScan(transport, path, query, timeout)
 
     @property
     def since(self) -> str:
@@ -100,8 +106,11 @@ def _watch_closed() -> NotApplied:
 class AsyncWatch(AsyncIterator[Event]):
     """Watch for asyncio. A cancelled wait loses no event."""
 
-    def __init__(self, transport: Transport, request: Request, since: str) -> None:
-        self._transport, self._request, self._closed = transport, request, Stop(transport.closing)
+    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool = False,
+                 timeout: float | None = None) -> None:
+        query: dict[str, Data] = {"feed": "longpoll", "prefix": prefix, "values": "1" if values else ""}
+        self._request = Request("GET", path, query, long_poll=True, sends_timeout=False, timeout=timeout)
+        self._transport, self._closed = transport, Stop(transport.closing)
         self._events: deque[Event] = deque()
         self._before_events = self._after_events = since
         self._ended = ""
@@ -146,6 +155,10 @@ class AsyncWatch(AsyncIterator[Event]):
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
 
+    async def _start(self) -> "AsyncWatch":
+        await self._poll(0.001)  # turns "now" into a cursor before the caller goes on
+        return self
+
     async def _poll(self, wait: float) -> None:
         query: dict[str, Data] = {**self._request.query, "since": self._after_events,
                                   "timeout": str(round(wait * 1000))}
@@ -170,8 +183,9 @@ class Watch(Iterator[Event]):
     iterating again resumes.
     """
 
-    def __init__(self, core: AsyncWatch) -> None:
-        self._core = core
+    def __init__(self, transport: Transport, path: str, prefix: Data, since: str, values: bool = False,
+                 timeout: float | None = None) -> None:
+        self._core = run(AsyncWatch(transport, path, prefix, since, values, timeout)._start())
 
     @property
     def cursor(self) -> str:

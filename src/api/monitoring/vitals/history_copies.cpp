@@ -48,8 +48,12 @@ Task<void> HistoryCopies::refresh() {
     restored_from_.insert(holder.id);
   }
   const std::vector<cluster::Node> after = history_neighbors(*view, parts_.self, true);
-  for (auto& [name, copy] : copies_)
-    if (std::ranges::count(after, name, &cluster::Node::name) == 0) copy.current = false;
+  // A running member that no longer follows this node has other holders.
+  std::erase_if(copies_, [&](const auto& entry) {
+    const cluster::Node* const node = view->node_named(entry.first);
+    return node != nullptr && parts_.peers.reachable(node->id) &&
+           std::ranges::count(after, node->id, &cluster::Node::id) == 0;
+  });
   for (const cluster::Node& node : after) co_await update_copy(node.name);
   drop_excess_copies();
   refreshing_ = false;
@@ -73,8 +77,10 @@ void HistoryCopies::drop_excess_copies() {
 Task<std::optional<HistoryRows>> HistoryCopies::fetch(std::string holder, std::string subject,
                                                       std::uint64_t since) const {
   DocumentRequest request{"history-copy", {{"of", subject}, {"since", std::to_string(since)}}};
+  // A whole history has some 300 KB. A fetch that times out on a slow link would repeat forever.
+  const Duration patience = since == 0 ? interval : NodeDocuments::peer_time;
   const std::vector<NodeDocument> responses =
-      co_await parts_.documents.of_all(std::move(request), std::move(holder));
+      co_await parts_.documents.of_all(std::move(request), std::move(holder), patience);
   if (responses.empty() || !responses.front().error.empty()) co_return std::nullopt;
   co_return parse_history_rows(responses.front().text);
 }

@@ -74,6 +74,7 @@ nav:
       - internals/engine.md
       - internals/backups.md
       - internals/monitoring.md
+      - internals/clients.md
       - formats.md
       - internals/scenarios.md
       - decisions/README.md

@@ -14,8 +14,6 @@ std::vector<AccessEntry> stored_entries(const cluster::ChangeAccess& change) {
     if (user) entries.push_back({name, cluster::user_text(name, *user)});
   for (const auto& [key, revocation] : change.revocations)
     if (revocation) entries.push_back({key, "certificate key " + key + " is revoked"});
-  for (const auto& [key, revocation] : change.revocations)
-    if (revocation) entries.push_back({{}, "certificate key " + key + " was revoked"});
   return entries;
 }
 

@@ -183,19 +183,23 @@ std::string whoami_json(const cluster::AccessState& access, security::AuthMode m
   return dump_json(document);
 }
 
-std::string decision_json(const cluster::AccessState& access, const AccessQuestion& question) {
-  const auto user = access.users.find(question.user);
-  if (user == access.users.end())
+std::string decision_json(const cluster::AccessState& access, const AccessQuestion& question,
+                          const Caller& caller) {
+  cluster::User user;
+  if (!caller.user().empty() && caller.user() == question.user)
+    user.roles = security::roles_of(access, *caller.principal());
+  else if (access.users.contains(question.user))
+    user = access.users.at(question.user);
+  else
     return dump_json(Json{{"allowed", false}, {"reason", "there is no user " + question.user}});
-  for (const std::string& name : user->second.roles)
+  for (const std::string& name : user.roles)
     for (const cluster::Grant& grant : cluster::find_role(access, name)->grants) {
       if (!grant_decides(grant, question)) continue;
       const std::string reason = "role " + name + " grants " + subject_of(question);
       return dump_json(Json{
           {"allowed", true}, {"reason", reason}, {"role", name}, {"grant", grant_object(grant)}});
     }
-  return dump_json(
-      Json{{"allowed", false}, {"reason", denial_reason(access, user->second, question)}});
+  return dump_json(Json{{"allowed", false}, {"reason", denial_reason(access, user, question)}});
 }
 
 std::string access_status_json(const security::AccessControl& control, Epoch revision,

@@ -48,8 +48,10 @@ struct AccessQuestion {
   std::string bucket;
   std::string key;
 };
-/// {"allowed","reason"}, and the role and grant that allow it.
-std::string decision_json(const cluster::AccessState& access, const AccessQuestion& question);
+/// {"allowed","reason"}, and the role and grant that allow it. If the question is about `caller`,
+/// the roles of its JWT count too.
+std::string decision_json(const cluster::AccessState& access, const AccessQuestion& question,
+                          const Caller& caller);
 
 /// A node's entry in GET /v1/auth/status. `revision` is the one that it has applied and stored.
 std::string access_status_json(const security::AccessControl& control, Epoch revision,

@@ -133,7 +133,10 @@ class AccessImport {
   std::optional<Problem> add_revocation(const nlohmann::json& key) {
     if (!key.is_string())
       return Problem(400, "bad_body", "\"revoked_keys\" must be a list of strings");
-    change_.revocations.emplace(key.get<std::string>(), cluster::Revocation());
+    const auto& fingerprint = key.get_ref<const std::string&>();
+    if (const Status valid = cluster::check_key_fingerprint(fingerprint); !valid)
+      return Problem(400, "bad_body", "\"revoked_keys\": " + valid.error().message);
+    change_.revocations.emplace(fingerprint, cluster::Revocation());
     if (change_.revocations.size() <= Limits::revocations) return std::nullopt;
     return Problem(
         413, "body_too_large",

@@ -182,8 +182,8 @@ HttpResponse get_access_decision(const Call& call) {
   question.verb = *verb;
   if (question.bucket.empty() && !cluster::cluster_verbs.has_any(*verb))
     return refuse("this verb needs a bucket");
-  return json_response(call.asked,
-                       decision_json(call.services.administration.state()->access, question));
+  const auto state = call.services.administration.state();
+  return json_response(call.asked, decision_json(state->access, question, call.caller));
 }
 
 HttpResponse get_roles(const Call& call) {

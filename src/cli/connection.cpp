@@ -1,6 +1,7 @@
 #include "cli/connection.hpp"
 
 #include "cli/process.hpp"
+#include "cli/report.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
 
@@ -48,7 +49,12 @@ class FollowedToken {
   /// The last valid contents: the file may be missing or empty while it is replaced.
   std::string current() {
     const std::lock_guard lock(mutex_);
-    if (Result<std::string> read = read_token_file(path_)) token_ = *std::move(read);
+    Result<std::string> read = read_token_file(path_);
+    const bool was_unusable = std::exchange(unusable_, !read);
+    if (read)
+      token_ = *std::move(read);
+    else if (!was_unusable)
+      say("warning: keeping the previous token: " + read.error().message);
     return token_;
   }
 
@@ -56,6 +62,7 @@ class FollowedToken {
   const std::string path_;
   std::mutex mutex_;
   std::string token_;
+  bool unusable_ = false;  // the file, when it was last read
 };
 
 /// --token-file, then OURO_TOKEN, then OURO_TOKEN_FILE.

@@ -140,6 +140,17 @@ class Jwts(IdentityTest):
         self.reconfigure(**oidc)
         self.assert_ends(stream)
 
+    def test_a_decision_counts_the_roles_of_the_jwt(self):
+        self.start(**self.settings, jwt_roles=["shops=tenant"])
+        token = self.key.sign(claims(sub="system:serviceaccount:prod:new", groups=["shops"]))
+        wait_until(lambda: self.user_of(token) == "new", SECONDS, "the keys are loaded")
+        user = self.admin.with_token(token)
+        self.addCleanup(user.disconnect)
+        question = "/v1/auth/can?verb=read&bucket="
+        self.assertEqual(user.ask("GET", question + "orders").json().get("role"), "tenant")
+        self.assertIn("(tenant)", user.ask("GET", question + "other").json()["reason"])
+        self.assertFalse(self.admin.ask("GET", question + "orders&user=new").json()["allowed"])
+
     def test_streams_end_at_expiry_and_when_the_key_is_withdrawn(self):
         self.start(**self.settings)
         token = self.key.sign(claims())
@@ -284,7 +295,8 @@ class TokenFiles(IdentityTest):
 
     def spawn(self, *arguments, after=()):
         words = [cluster.OURO, *arguments, *self.flags(self.n1)[:-1], self.file, *after]
-        process = subprocess.Popen(words, stdout=subprocess.PIPE)
+        process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.addCleanup(process.stderr.close)
         self.addCleanup(process.stdout.close)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -306,6 +318,19 @@ class TokenFiles(IdentityTest):
         self.command("token", "revoke", self.first)
         shows("after")
 
+    def test_a_benchmark_changes_to_the_renewed_token(self):
+        self.configure(audit_buckets=["orders"])
+        self.command("config", "reload")
+        self.spawn("bench", "--bucket", "orders", "--keys", "1", "--connections", "1", "--rate", "10",
+                   "--seconds", "600")
+
+        def uses(token_id):
+            text = "".join(path.read_text() for path in self.n1.directory.glob("audit/access-0*.jsonl"))
+            return text.count(token_id) > 5
+        wait_until(lambda: uses(self.first), SECONDS, "the benchmark runs")
+        second = self.renew()
+        wait_until(lambda: uses(second), SECONDS, "it uses the new token")
+
     def test_a_lock_outlives_its_first_token_and_a_missing_file(self):
         self.command("bucket", "set", "jobs", "conflict=strong")
         began, end = self.root / "began", self.root / "end"
@@ -319,6 +344,7 @@ class TokenFiles(IdentityTest):
         self.file.unlink()
         end.touch()
         self.assertEqual(job.wait(SECONDS), 0)
+        self.assertEqual(job.stderr.read().count(b"warning: keeping the previous token: cannot read"), 1)
 
 
 if __name__ == "__main__":

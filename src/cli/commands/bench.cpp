@@ -47,6 +47,7 @@ client::SessionMaker sessions_of(const BenchArguments& arguments, const Connecti
   const std::string url = connection.nodes.front().url();
   session.host = url.substr(url.find("//") + 2);
   session.token = connection.credentials.token;
+  session.current_token = connection.credentials.current_token;
   session.bucket = arguments.bucket;
   session.query = arguments.query;
   session.value.assign(arguments.value_size, 'v');

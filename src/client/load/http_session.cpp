@@ -96,9 +96,20 @@ HttpExtent http_extent(std::string_view in) {
   return extent;
 }
 
-HttpSession::HttpSession(HttpSessionOptions options)
-    : options_(std::move(options)), common_head_(" HTTP/1.1\r\nHost: " + options_.host) {
-  if (!options_.token.empty()) common_head_ += "\r\nAuthorization: Bearer " + options_.token;
+HttpSession::HttpSession(HttpSessionOptions options) : options_(std::move(options)) {
+  use_token(options_.token);
+}
+
+void HttpSession::use_token(const std::string& token) {
+  common_head_ = " HTTP/1.1\r\nHost: " + options_.host;
+  if (!token.empty()) common_head_ += "\r\nAuthorization: Bearer " + token;
+}
+
+void HttpSession::follow_token() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_token_check_) return;
+  next_token_check_ = now + std::chrono::seconds(1);
+  use_token(options_.current_token());
 }
 
 void HttpSession::get(std::string& out) const {
@@ -116,6 +127,7 @@ void HttpSession::put(std::string& out) const {
 }
 
 void HttpSession::ask(const Operation& operation, std::string& out) {
+  if (options_.current_token) follow_token();
   key_ = load_key(operation.key);
   writes_next_ = operation.action == Action::modify;
   reads_ = writes_next_ || operation.action == Action::read;

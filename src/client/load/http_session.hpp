@@ -3,6 +3,8 @@
 
 #include "client/load/session.hpp"
 
+#include <chrono>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -17,6 +19,8 @@ struct HttpSessionOptions {
   std::string query{};  ///< Of each request for a key, such as "w=3"; may be empty.
   std::string value{};  ///< Of each write.
   std::string token{};  ///< Bearer token of each request; may be empty.
+  /// If set, it replaces `token`. Each session calls it once a second.
+  std::function<std::string()> current_token{};
 };
 
 /// Reads and writes by /v1/kv. A read is answered well also if the key does not exist, or has
@@ -29,11 +33,14 @@ class HttpSession final : public Session {
   Taken take(std::string_view in, std::string& out) override;
 
  private:
+  void use_token(const std::string& token);
+  void follow_token();
   void get(std::string& out) const;
   void put(std::string& out) const;
 
   HttpSessionOptions options_;
   std::string common_head_;  // from the protocol version to the last field that all requests have
+  std::chrono::steady_clock::time_point next_token_check_{};
   std::string key_;
   bool reads_ = false;        // one key, which may be missing
   bool writes_next_ = false;  // the operation is a read-modify-write whose read was asked

@@ -37,7 +37,6 @@ struct Form {
   std::string token = {};  ///< For a server that requires one.
   Pattern pattern = Pattern::plain;
 };
-};
 
 /// Ouro's writes, singly or by POST /v1/batch; other operations as HttpSession.
 class OuroSession final : public client::Session {

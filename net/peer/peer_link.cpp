@@ -58,6 +58,7 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
                Error{ErrorCode::busy, "too many requests are in flight to " + name()});
     return;
   }
+  realign();
   if (!connection_ && !ended_ && now >= retry_at_) dial();
   if (!connection_) {
     context_.counters.calls_unreachable.add();

@@ -174,6 +174,7 @@ Task<Outcome<Written>> Store::put_record(Put request) {
 
 Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadline,
                                         TraceContext trace) {
+  if (writes.empty()) co_return ManyWritten();
   const OpenSpan span = tracer_.begin(trace, "coordinate");
   std::vector<writing::WritePtr> pending;
   std::vector<KeyName> names;

@@ -132,10 +132,9 @@ class Layers(Lint):
 
     def test_third_parties_stay_where_the_table_puts_them(self):
         self.rejects(check_layers, {"ring/ring.cpp": "#include <boost/asio/post.hpp>\n"}, "may not use")
-        self.rejects(check_layers, {"src/kv/coordinator.cpp": '#include "kv.pb.h"\n'}, "wire")
+        self.rejects(check_layers, {"src/kv/wire/wire.cpp": '#include "kv.pb.h"\n'}, "may not use")
         self.rejects(check_layers, {"src/api/routes.cpp": "#include <nlohmann/json.hpp>\n"}, "json")
-        self.accepts(check_layers, {"src/kv/wire/wire.cpp": '#include "kv.pb.h"\n',
-                                    "src/api/ring_json.cpp": "#include <nlohmann/json.hpp>\n"})
+        self.accepts(check_layers, {"src/api/ring_json.cpp": "#include <nlohmann/json.hpp>\n"})
 
     def test_the_whole_of_asio_is_never_included(self):
         self.rejects(check_layers, {"net/loop.cpp": "#include <boost/asio.hpp>\n"}, "name the parts")

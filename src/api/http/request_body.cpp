@@ -58,7 +58,7 @@ Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, Byt
   // Some clients label every request with a coding, or give their character set as one.
   const std::string_view label = trimmed(call.request.head.field("Content-Encoding"));
   if (!body_is_value(route) &&
-      (call.request.body.size() == 0 || same_ignoring_case(label, "utf-8")))
+      (call.request.body.empty() || same_ignoring_case(label, "utf-8")))
     co_return std::nullopt;
   const Checked<Coding> coding = body_coding(call.request.head);
   if (!coding) co_return coding.error();

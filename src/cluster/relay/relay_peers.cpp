@@ -3,6 +3,7 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/frame.hpp"
 #include "runtime/not_served.hpp"
+#include "runtime/reply.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -196,7 +197,11 @@ Task<void> RelayPeers::maintain_routes() {
 Task<void> RelayPeers::probe(Route route) {
   const PeerLane lane = control_ ? PeerLane::control : PeerLane::foreground;
   const Instant deadline = clock_.now() + route_probe_timeout;
-  const Result<Message> reply = co_await call_through(route, lane, echo_message(), deadline);
+  Task<Result<Message>> echoed =
+      await_reply<Result<Message>>([this, route, lane, deadline](Reply<Result<Message>> reply) {
+        send_through(route, lane, echo_message(), deadline, std::move(reply));
+      });
+  const Result<Message> reply = co_await std::move(echoed);
   routes_.probed(route, outcome_of_probe(reply), clock_.now());
 }
 

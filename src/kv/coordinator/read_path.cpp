@@ -53,9 +53,10 @@ Continuation ReadPath::start(const Get& request, const ClusterClock::Reading& ti
 bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   const KeyName& name = read.request.name;
   ReadQuestion& question = read.question;
+  const bool first_attempt = question.placed.view == nullptr;
   const Placed& placed = question.placed = place(with_.metadata.view(), name);
   // What this replica does for the reads of other nodes is counted as they ask.
-  if (placed.replicas.contains(with_.self)) load_.read(placed.arc);
+  if (first_attempt && placed.replicas.contains(with_.self)) load_.read(placed.arc);
   const Outcome<ReadDemands> demands =
       placed.view->strong(name.bucket) != nullptr
           ? strong_bucket(name.bucket)

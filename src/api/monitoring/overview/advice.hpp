@@ -55,6 +55,7 @@ struct NodeSituation {
     bool rejects_for_connections = false;
   };
   Limits limits{};
+  std::string url{};  ///< Of its client port.
 };
 
 /// Two live members that cannot connect in at least one direction. All by name.

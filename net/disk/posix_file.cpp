@@ -147,9 +147,9 @@ void PosixWritableFile::zero_ahead() {
   const std::uint64_t begin = std::max(size_, zeroed_);
   if (begin >= allocated_) return;
   zeroed_ = std::min(begin + step_bytes, allocated_);
-  const std::string zeros(zeroed_ - begin, '\0');
+  static const std::string zeros(step_bytes, '\0');
   // After a failure the appends extend the file themselves, and report what is wrong with it.
-  if (::pwrite(file_.get(), zeros.data(), zeros.size(), static_cast<off_t>(begin)) < 0)
+  if (::pwrite(file_.get(), zeros.data(), zeroed_ - begin, static_cast<off_t>(begin)) < 0)
     small_syncs_ = 0;
 }
 

@@ -244,9 +244,8 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
   audit_route_access(call);
   Continuation rest = start_route(route, call, response);
   if (span) rest = followed(std::move(rest), response, std::move(span));
-  if (!rest.valid() && !packing_pays(response)) return {};
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
-  if (coding == Coding::identity) return rest;
+  if (coding == Coding::identity || (!rest.valid() && !packing_pays(response))) return rest;
   return pack(std::move(rest), response, coding, unsent_);
 }
 

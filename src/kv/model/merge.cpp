@@ -103,9 +103,9 @@ WriteEffect replace_covered(Object& local, DotSet& seen, Dot dot,
 Change merge(Object& local, DotSet& seen, const Frame& frame) {
   Change change;
   merge_live(local, seen, frame, change);
-  const DotSet unseen = frame.context.difference(seen);
   change.learned = news(seen, frame);
   for (const Dot& dot : change.learned) seen.add(dot);
+  const DotSet unseen = seen.covers(frame.context) ? DotSet() : frame.context.difference(seen);
   change.cut = cut_to_record(local);
   change.object_changed |= update_rest(local, unseen, seen);
   return change;

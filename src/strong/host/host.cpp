@@ -214,7 +214,9 @@ void Host::turn() {
 
 // What the engine refuses stays with the replicas, and the next tick offers it again.
 void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  constexpr std::size_t reserved_max = std::size_t{256} << 10;
   engine::Batch batch;
+  batch.reserve(std::min(2 * previous_batch_size_, reserved_max));
   Writes writes;
   const engine::Reserve reserve = engine::reserve_of(context_.db());
   const bool full = reserve.in_use || context_.is_full();
@@ -233,7 +235,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
     writes.emplace_back(replica, std::move(*write));
   }
   if (writes.empty()) return;
-  const std::size_t bytes = batch.size();
+  const std::size_t bytes = previous_batch_size_ = batch.size();
   if (any_limited && reserve_used_ + bytes > allowance) {
     reserve_used_ = allowance;  // the next tick leaves these replicas out
     return;

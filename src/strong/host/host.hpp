@@ -71,6 +71,7 @@ class Host {
   std::set<ShardId> due_;         // for the next turn
   std::deque<Writes> writes_;     // in the engine, oldest first
   std::size_t reserve_used_ = 0;  // since the disk became full
+  std::size_t previous_batch_size_ = 0;
   std::map<ShardId, NodeId> leaders_;
   Published<std::map<ShardId, NodeId>> published_leaders_;
   Published<Report> report_;

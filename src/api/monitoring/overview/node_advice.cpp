@@ -128,8 +128,8 @@ void add_limit_faults(const NodeSituation& node, SharedFaults& shared) {
   if (has.rejects_for_files || has.open_files > usable - usable / 10)
     shared.add(node, Severity::warning,
                {"open_files_low",
-                fmt::format("{} client connections: it may open {} files, of which {} are reserved "
-                            "for storage and peers. Close idle clients or raise the limit "
+                fmt::format("{} client connections: its limit is {} open files, of which {} are "
+                            "reserved for storage and peers. Close idle clients or raise the limit "
                             "(LimitNOFILE= in a systemd unit)",
                             has.rejects_for_files ? "has rejected" : "will soon reject",
                             has.open_files_max, has.open_files_reserved),

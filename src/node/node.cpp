@@ -404,6 +404,8 @@ class Node::Impl {
   Task<void> close_here() {
     closing_ = true;
     supervisor_.retire();
+    // A refill at startup would otherwise wait for the sources of every remaining arc.
+    if (!begun_ && transfer_homes_) co_await transfer_homes_->end_transfers();
     co_await nursery_.close();
     if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();

@@ -102,10 +102,10 @@ ouro = executable('ouro', 'src/cli/main.cpp', 'src/cli/heap.cpp', dependencies: 
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default
   manual = ['ouro.1']
-  foreach command : ['add', 'api', 'auth', 'backup', 'bench', 'bucket', 'cluster', 'completion', 'config', 'debug', 'del',
-      'demo', 'doctor', 'edit', 'encryption', 'engine', 'export', 'get', 'help', 'hints', 'import', 'lease', 'lock', 'man',
-      'node', 'put', 'repair', 'resolve', 'ring', 'role', 'scan', 'security', 'serve', 'token', 'top', 'transfers', 'txn',
-      'user', 'version', 'watch']
+  foreach command : ['add', 'api', 'auth', 'backup', 'bench', 'bucket', 'certificate', 'cluster', 'completion', 'config',
+      'debug', 'del', 'demo', 'doctor', 'edit', 'encryption', 'engine', 'export', 'get', 'help', 'hints', 'import',
+      'lease', 'lock', 'man', 'node', 'put', 'repair', 'resolve', 'ring', 'role', 'scan', 'security', 'serve', 'token',
+      'top', 'transfers', 'txn', 'user', 'version', 'watch']
     manual += 'ouro-' + command + '.1'
   endforeach
   custom_target('manual', output: manual, command: [ouro, 'man', '--into', '@OUTDIR@'], install: true,

@@ -3,6 +3,7 @@
 import importlib.machinery
 import importlib.util
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -36,16 +37,20 @@ class Reference(ClusterTest):
         created = cluster.run_ouro("backup", "create", folder / "backups", "--allow-unencrypted",
                                    *self.cluster.cli_flags())
         self.assertEqual(created.returncode, 0, created.stderr)
-        # These two have no samples until background work has produced them.
-        for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes"):
+        # Only a node with a fault has ouro_node_fault. This one keeps its previous certificate.
+        (self.cluster.directory / "security/nodes/n1/node.crt").write_text("not a certificate\n")
+        # These have no samples until background work has produced them.
+        for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes", "\nouro_node_fault"):
             cluster.wait_until(lambda: sample in metrics(), WAIT_SECONDS, f"{sample.strip()} has a sample")
-        text = metrics()
-        document = (ROOT / "docs" / "operating" / "metrics.md").read_text()
-        names = {line.split("`")[1] for line in metrics_table().table(text).splitlines()[2:]}
+        script = metrics_table()
+        table = script.table(metrics())
+        if "OURO_WRITE_METRICS" in os.environ:
+            script.DOCUMENT.write_text(script.replace(script.DOCUMENT.read_text(), table))
+        document = script.DOCUMENT.read_text()
+        names = {line.split("`")[1] for line in table.splitlines()[2:]}
         written = {line.split("`")[1] for line in document.splitlines() if line.startswith("| `ouro_")
                    or line.startswith("| `process_")}
-        self.assertEqual(names, written,
-                         "pipe /metrics of `ouro demo --secure` into scripts/metrics_table --write")
+        self.assertEqual(names, written, "run this test with OURO_WRITE_METRICS=1 to update the table")
 
 
 class Metrics(ClusterTest):

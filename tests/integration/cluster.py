@@ -193,6 +193,13 @@ def has_open_files(pid):
         return pathlib.Path(f"/proc/{pid}").exists()
 
 
+def path_with_ouro(directory):
+    """A value for PATH in which `ouro` is the binary under test, whatever its name. It links to it in `directory`."""
+    link = pathlib.Path(tempfile.mkdtemp(dir=directory)) / "ouro"
+    link.symlink_to(pathlib.Path(OURO).resolve())
+    return f"{link.parent}:{os.environ['PATH']}"
+
+
 def wait_until(holds, seconds, what):
     end = time.monotonic() + seconds
     while not holds():

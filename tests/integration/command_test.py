@@ -135,11 +135,11 @@ class Words(ClusterTest):
 
     def complete(self, *words):
         """What bash offers for the last word."""
-        script = ('PATH="$1:$PATH"; source <("$1/ouro" completion bash); shift; COMP_WORDS=("$@"); '
+        script = ('source <(ouro completion bash); COMP_WORDS=("$@"); '
                   'COMP_CWORD=$(($# - 1)); _ouro; printf "%s\\n" "${COMPREPLY[@]}"')
         nodes = f"127.0.0.1:{self.cluster.nodes[0].port}"
-        done = subprocess.run(["bash", "-c", script, "bash", pathlib.Path(cluster.OURO).resolve().parent, "ouro", *words],
-                              capture_output=True, timeout=60, check=True, env={**os.environ, "OURO_NODE": nodes})
+        done = subprocess.run(["bash", "-c", script, "bash", "ouro", *words], capture_output=True, timeout=60, check=True,
+                              env={**os.environ, "OURO_NODE": nodes, "PATH": cluster.path_with_ouro(self.temporary)})
         return done.stdout.decode().split()
 
     def test_the_shell_completes_commands_options_and_names(self):

@@ -138,15 +138,16 @@ class LostTest(ThreeNodes):
     def test_it_warns_of_shards_and_asks_only_on_a_terminal(self):
         self.start_all()
         node = self.servers[0].node
-        for name, replicas in ("two", 2), ("three", 3):
-            created = node.ask("PUT", f"/v1/buckets/{name}", json.dumps({"conflict": "strong", "n": replicas}))
+        for name, replicas in ("one", 1), ("three", 3):
+            properties = {"conflict": "strong", "n": replicas, "shards": 8}
+            created = node.ask("PUT", f"/v1/buckets/{name}", json.dumps(properties))
             self.assertEqual(created.status, 201, created)
         self.servers[2].stop()
         lost = ["cluster", "lost", "n3", "--accept-data-loss", "--node", f"127.0.0.1:{node.port}"]
 
         declined = self.on_terminal(b"n\n", *lost)
         self.assertEqual(declined.returncode, 1, declined.stderr)
-        self.assertRegex(declined.stderr, rb"(?s)bucket two loses the majority.*Declare n3 lost\?.*nothing was changed")
+        self.assertRegex(declined.stderr, rb"(?s)bucket one loses the majority.*Declare n3 lost\?.*nothing was changed")
         self.assertNotIn(b"three", declined.stderr)
         self.assertFalse(any(member["lost"] for member in node.ask("GET", "/v1/cluster").json()["members"]))
 

@@ -272,7 +272,8 @@ class Certificates(IdentityTest):
             done = run_ouro("certificate", "revoke", word, *self.flags(self.n1))
             self.assertEqual(done.returncode, 2, text)
             self.assertIn(text, done.stderr.decode())
-        self.assertEqual(self.admin.ask("PUT", "/v1/auth/revocations/" + "A" * 64).status, 400)
+        malformed = self.admin.ask("PUT", "/v1/auth/revocations/" + "A" * 64)
+        self.assertEqual((malformed.status, malformed.json()["code"]), (422, "refused"))
         self.assertEqual(self.admin.ask("DELETE", "/v1/auth/revocations/" + "a" * 64).status, 404)
 
         def is_rejected():

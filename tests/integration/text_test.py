@@ -34,7 +34,8 @@ LOGFMT_PAIR = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|[^ "]*)(?: |$)')
 OPERANDS = {"BUCKET": BUCKET, "NODE": NODE, "ZONE": ZONE, "USER": "-u@x", "ROLE": "-r", "WEIGHT": "2", "LEVEL": "2",
             "NUMBER": "1", "METHOD": "GET", "SHELL": "bash", "PROGRAM": "true", "PROPERTY": f"placement={FORGED}",
             "PATH": f"/v1/kv/{BUCKET}?values=1", "VALUE": "\x1b[2J\x9b", "DIR": FORGED, "FILE": FORGED + "file",
-            "DEST": FORGED + "backup", "ACTION": "read", "GRANT": f"read:{BUCKET}/x\x9b", "SHARD": "0", "TTL": "5"}
+            "DEST": FORGED + "backup", "ACTION": "read", "GRANT": f"read:{BUCKET}/x\x9b", "SHARD": "0", "TTL": "5",
+            "CERTIFICATE": "a" * 64}
 OPTIONS = {("top",): ["--count", "1"], ("bucket", "recover"): ["--accept-data-loss"],
            ("cluster", "double"): ["--dry-run"],
            ("security", "init"): ["--dir", FORGED + "ca"],
@@ -85,7 +86,7 @@ class Recorder(http.server.BaseHTTPRequestHandler):
         fields = {name.lower(): value for name, value in self.headers.items()
                   if name.lower() not in ("user-agent", "expect") and (name, value) != ("Accept", "*/*")}
         self.server.requests.append((self.command, target, fields, body))
-        passes = self.command == "GET" and target.startswith(("/v1/buckets/", "/v1/auth/users/"))
+        passes = self.command == "GET" and target.startswith(("/v1/buckets/", "/v1/used-buckets", "/v1/auth/users"))
         passed = self.server.node.ask("GET", target) if passes else None
         answer = passed.body if passed else b"{}"
         self.send_response(passed.status if passed else 400)
@@ -111,7 +112,7 @@ class AwkwardCluster(unittest.TestCase):
         cls.second = cls.serve("second", JOINER, "--join", cls.first.peer, "--log-format", "json")
         cls.node = cls.first.node
         cls.address = f"127.0.0.1:{cls.node.port}"
-        cls.environment = {"PATH": f"{os.path.dirname(OURO)}:{os.environ['PATH']}", "OURO_NODE": cls.address,
+        cls.environment = {"PATH": cluster.path_with_ouro(cls.root), "OURO_NODE": cls.address,
                            "NO_COLOR": "1", "EDITOR": "true", "HOME": str(cls.root), "TMPDIR": str(cls.root)}
         cls.commands = list(commands())
         assert len(cls.commands) > 80
@@ -195,7 +196,8 @@ class AwkwardCluster(unittest.TestCase):
 
     def test_usage_errors_are_escaped(self):
         for words in ([FORGED], ["get", "b", "k", FORGED], ["get", "b", "k", "-r", FORGED], ["--node", FORGED, "top"],
-                      ["cluster", "leave", b"\xff"], ["bucket", "set", "b", b"placement=\xff"]):
+                      ["cluster", "leave", b"\xff"], ["bucket", "set", "b", b"placement=\xff"],
+                      ["certificate", "revoke", FORGED]):
             with self.subTest(words=words):
                 done = self.ouro(*words)
                 self.assertEqual(done.returncode, 2, done.stderr)

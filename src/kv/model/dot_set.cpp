@@ -44,7 +44,7 @@ bool includes(const Interval& a, const Interval& b) {
 
 /// Appends the canonical form of the node's whole boots `from` to `to`: one closed interval where
 /// the format has one, else a list.
-void push_boots(IntervalList& out, NodeId node, Boot from, Boot to) {
+void push_boots(std::vector<Interval>& out, NodeId node, Boot from, Boot to) {
   if (from < to && (from == 0 || to >= cluster::timed_boot_min)) {
     out.push_back({{node, to}, 0, counter_max, from});
     return;
@@ -54,7 +54,7 @@ void push_boots(IntervalList& out, NodeId node, Boot from, Boot to) {
 }
 
 /// Appends what two intervals that meet have in common.
-void push_common(IntervalList& out, const Interval& a, const Interval& b) {
+void push_common(std::vector<Interval>& out, const Interval& a, const Interval& b) {
   if (a.closed() && b.closed())
     push_boots(out, a.actor.node, std::max(a.since, b.since), std::min(a.actor, b.actor).boot);
   else if (a.closed() || b.closed())
@@ -64,7 +64,7 @@ void push_common(IntervalList& out, const Interval& a, const Interval& b) {
 }
 
 /// The first interval that ends at or after `dot`.
-IntervalList::const_iterator find(const IntervalList& intervals, const Dot& dot) {
+std::vector<Interval>::const_iterator find(const std::vector<Interval>& intervals, const Dot& dot) {
   return std::partition_point(intervals.begin(), intervals.end(),
                               [&](const Interval& interval) { return before(interval, dot); });
 }
@@ -72,7 +72,7 @@ IntervalList::const_iterator find(const IntervalList& intervals, const Dot& dot)
 /// Subtracts sorted intervals, the holes, from others that are given in order.
 class IntervalCutter {
  public:
-  IntervalCutter(const IntervalList& holes, IntervalList& out)
+  IntervalCutter(const std::vector<Interval>& holes, std::vector<Interval>& out)
       : hole_(holes.begin()), end_(holes.end()), out_(out) {}
 
   void cut(const Interval& left) {
@@ -120,8 +120,8 @@ class IntervalCutter {
     out_.push_back(left);
   }
 
-  IntervalList::const_iterator hole_, end_;
-  IntervalList& out_;
+  std::vector<Interval>::const_iterator hole_, end_;
+  std::vector<Interval>& out_;
 };
 
 }  // namespace
@@ -135,7 +135,7 @@ bool DotSet::joins(const Interval& last, const Interval& next) {
          (from_the_start(last) || next.actor.boot >= cluster::timed_boot_min);
 }
 
-void DotSet::append(IntervalList& out, const Interval& next) {
+void DotSet::append(std::vector<Interval>& out, const Interval& next) {
   Interval joined = next;
   // What has become whole boots may continue what is before it.
   while (!out.empty() && joins(out.back(), joined)) {
@@ -166,7 +166,7 @@ void DotSet::add(const Interval& interval) {
   check(interval.first <= interval.last && interval.last <= counter_max);
   // One counter earlier, so that an interval that ends just before is joined.
   const auto from = intervals_.begin() +
-                    (find(intervals_, {interval.actor, interval.first - 1}) - intervals_.cbegin());
+                    (find(intervals_, {interval.actor, interval.first - 1}) - intervals_.begin());
   if (from != intervals_.end() && includes(*from, interval)) return;
   auto to = from;
   Interval joined = interval;
@@ -199,9 +199,9 @@ void DotSet::add(const DotSet& other) {
     intervals_ = other.intervals_;
     return;
   }
-  IntervalList joined;
-  joined.reserve(std::max(intervals_.size(), other.intervals_.size()));
-  auto left = intervals_.cbegin();
+  std::vector<Interval> joined;
+  joined.reserve(intervals_.size() + other.intervals_.size());
+  auto left = intervals_.begin();
   auto right = other.intervals_.begin();
   while (left != intervals_.end() || right != other.intervals_.end()) {
     const bool take_left = right == other.intervals_.end() ||

@@ -5,8 +5,6 @@
 #include "base/result.hpp"
 #include "kv/model/dot.hpp"
 
-#include <boost/container/small_vector.hpp>
-
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +12,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace ouro::kv {
@@ -37,9 +34,6 @@ struct Interval {
   auto operator<=>(const Interval&) const = default;
 };
 
-/// Holds the usual clock, one interval for each of three replicas, without an allocation.
-using IntervalList = boost::container::small_vector<Interval, 3>;
-
 /// An exact set of dots: arc clocks, contexts, the dead dots of a key. A value; not thread-safe.
 ///
 /// One vector of disjoint, non-adjacent intervals, sorted by actor and counter; so equal sets have
@@ -53,19 +47,6 @@ class DotSet {
 
   DotSet() = default;
   DotSet(std::initializer_list<Dot> dots);
-  DotSet(const DotSet&) = default;
-  DotSet& operator=(const DotSet&) = default;
-  /// Moving leaves `other` empty, also where its intervals are stored inline.
-  DotSet(DotSet&& other) noexcept : intervals_(std::move(other.intervals_)) {
-    other.intervals_.clear();
-  }
-  DotSet& operator=(DotSet&& other) noexcept {
-    if (this == &other) return *this;
-    intervals_ = std::move(other.intervals_);
-    other.intervals_.clear();
-    return *this;
-  }
-  ~DotSet() = default;
 
   /// Dots and intervals must be well formed (checked).
   void add(Dot dot);
@@ -89,9 +70,7 @@ class DotSet {
   /// The greatest counter of an actor, 0 if there is none. For minting the next one only.
   std::uint64_t last_counter(const Actor& actor) const;
 
-  std::span<const Interval> intervals() const noexcept {
-    return {intervals_.data(), intervals_.size()};
-  }
+  std::span<const Interval> intervals() const noexcept { return intervals_; }
   bool operator==(const DotSet&) const = default;
   std::uint64_t hash() const;  ///< Equal sets have equal hashes, on every machine.
 
@@ -104,9 +83,9 @@ class DotSet {
  private:
   /// Does `next`, which does not begin before `last`, overlap it or follow without a gap?
   static bool joins(const Interval& last, const Interval& next);
-  static void append(IntervalList& out, const Interval& next);
+  static void append(std::vector<Interval>& out, const Interval& next);
 
-  IntervalList intervals_;
+  std::vector<Interval> intervals_;
 };
 
 /// The value of a clock in the `clocks` table: a version and a dot set. `parted`: the youngest

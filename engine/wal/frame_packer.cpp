@@ -14,6 +14,10 @@ namespace {
 // for more than some tens of microseconds.
 constexpr std::size_t pack_min = 64;
 constexpr std::size_t pack_max = std::size_t{64} << 10;
+// Up to this size, longer ones are compressed if they shrink to an eighth. Such data compresses
+// faster than it is written, and LZ4 gives up on other data as soon as its output is that long.
+constexpr std::size_t sparse_max = std::size_t{1} << 20;
+constexpr std::size_t sparse_ratio = 8;
 /// The part of a payload that must be saved.
 constexpr std::size_t gain_share = 8;
 constexpr unsigned pause_max = 64;
@@ -27,7 +31,8 @@ FramePacker::FramePacker() : stream_(LZ4_createStream(), LZ4_freeStream) {
 FramePacker::~FramePacker() = default;
 
 std::span<char> FramePacker::pack(std::span<char> payload) {
-  if (payload.size() < pack_min || payload.size() > pack_max) return payload;
+  if (payload.size() < pack_min || payload.size() > sparse_max) return payload;
+  if (payload.size() > pack_max) return pack_sparse(payload);
   if (left_out_ > 0) {
     --left_out_;
     return payload;
@@ -46,6 +51,21 @@ std::span<char> FramePacker::pack(std::span<char> payload) {
     return {out, packed};
   }
   left_out_ = std::exchange(next_pause_, std::min(2 * next_pause_, pause_max));
+  return payload;
+}
+
+std::span<char> FramePacker::pack_sparse(std::span<char> payload) {
+  if (large_left_out_ > 0) {
+    --large_left_out_;
+    return payload;
+  }
+  const std::size_t room = payload.size() / sparse_ratio;
+  if (packed_.size() < frame_head_max + room) packed_.resize(frame_head_max + room);
+  char* const out = packed_.data() + frame_head_max;
+  const int got = LZ4_compress_default(payload.data(), out, static_cast<int>(payload.size()),
+                                       static_cast<int>(room));
+  if (got > 0) return {out, static_cast<std::size_t>(got)};
+  large_left_out_ = pause_max;
   return payload;
 }
 

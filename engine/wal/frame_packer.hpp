@@ -29,10 +29,13 @@ class FramePacker {
   std::span<char> pack(std::span<char> payload);
 
  private:
+  std::span<char> pack_sparse(std::span<char> payload);
+
   const std::unique_ptr<LZ4_stream_u, int (*)(LZ4_stream_u*)> stream_;
   std::string packed_;
-  unsigned left_out_ = 0;    // payloads to leave as they are before the next try
-  unsigned next_pause_ = 1;  // how many those are after the next failure
+  unsigned left_out_ = 0;        // payloads to leave as they are before the next try
+  unsigned next_pause_ = 1;      // how many those are after the next failure
+  unsigned large_left_out_ = 0;  // as left_out_, for pack_sparse()
 };
 
 /// What was packed, `size` bytes; null if it does not unpack to so many.

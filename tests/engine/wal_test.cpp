@@ -195,7 +195,7 @@ TEST_CASE("what repeats itself is packed, each frame by itself, and read back", 
   Log log;
   std::vector<std::string> payloads;
   SeededRandom random(1);
-  for (const std::size_t size : {0, 1, 63, 64, 100, 1000, 65536, 65537}) {
+  for (const std::size_t size : {0, 1, 63, 64, 100, 1000, 65536, 65537, 1 << 20, (1 << 20) + 1}) {
     for (const bool repeats : {false, true}) {
       std::string payload;
       while (payload.size() < size)
@@ -208,13 +208,27 @@ TEST_CASE("what repeats itself is packed, each frame by itself, and read back", 
       REQUIRE(log.writer->append(buffer, LogFrame(), &packer));
       CHECK(std::string_view(buffer).substr(frame_head_max) == payload);
       const bool packed = log.writer->end() - before < size;
-      CHECK(packed == (repeats && size >= 64 && size <= 65536));
+      CHECK(packed == (repeats && size >= 64 && size <= 1 << 20));
       payloads.push_back(std::move(payload));
     }
   }
   LogReader reader = log.read();
   CHECK(log.payloads(reader) == payloads);
   CHECK(reader.check_tail());
+}
+
+TEST_CASE("a large payload is compressed only if it shrinks to an eighth", "[engine]") {
+  constexpr std::size_t size = 200'000;
+  for (const std::size_t random_bytes : {size / 16, size / 4}) {
+    SeededRandom random(1);
+    std::string buffer;
+    begin_frame(buffer);
+    for (std::size_t i = 0; i < size; ++i)
+      buffer.push_back(i < random_bytes ? static_cast<char>(random.next()) : 'r');
+    FramePacker packer;
+    const std::size_t stored = packer.pack(std::span(buffer).subspan(frame_head_max)).size();
+    CHECK((stored < size) == (random_bytes < size / 8));
+  }
 }
 
 TEST_CASE("payloads that cannot be packed are tried less and less often", "[engine]") {

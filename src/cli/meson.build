@@ -91,6 +91,7 @@ cli_units = {
     'lock/locked_run.cpp',
     'lock/process_group.cpp',
     'lock/retried_request.cpp',
+    'response_parser.cpp',
     # Apart from their folder, where a file-local name clashes.
     'progress.cpp',
     'commands/inspection.cpp',

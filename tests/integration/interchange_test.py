@@ -290,6 +290,15 @@ class Tools(cluster.ClusterTest):
         self.assertEqual(self.node.get("leased", "cut-copy").status, 404)
         self.ouro("export", "ordinary", "--snapshot", expect=FAILED)
 
+    def test_an_edit_of_a_strong_bucket_names_metadata_that_no_header_can_carry(self):
+        self.configure("named", conflict="strong")
+        line = json.dumps({"bucket": "named", "key": "k", "value": "v", "meta": {"first name": "x"}})
+        self.ouro("import", "-", stdin=line.encode())
+        message = self.ouro("edit", "named", "k", expect=FAILED, **self.editor('printf x >>"$1"')).stderr.decode()
+        self.addCleanup(pathlib.Path(re.search(r"saved in (\S+)", message)[1]).unlink)
+        self.assertIn("Ouro-Meta-first name cannot be sent", message)
+        self.assertEqual(self.node.get("k", "named").body, b"v")
+
     def test_an_edit_of_a_strong_bucket_is_conditional(self):
         self.configure("guarded", conflict="strong")
         lease = self.node.ask("POST", "/v1/leases/guarded", '{"ttl":600}').json()["lease"]

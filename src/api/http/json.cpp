@@ -1,6 +1,7 @@
 #include "api/http/json.hpp"
 
 #include "api/http/json_parts.hpp"
+#include "api/http/json_text.hpp"
 #include "api/http/meta_json.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
@@ -42,7 +43,8 @@ Json member(const cluster::Node& node, const Reachable& reachable, bool https) {
           {"reachable", reachable(node.id)}};
 }
 
-Json sibling(const kv::FoundValue& value) {
+/// The value is written directly, because dump() takes seconds for megabytes of control characters.
+void put_sibling(std::string& out, const kv::FoundValue& value) {
   Json entry{{"etag", value.etag},
              {"content_type", value.content_type},
              {"last_modified", rfc3339(value.modified)}};
@@ -51,8 +53,10 @@ Json sibling(const kv::FoundValue& value) {
   if (!fits_json_object(value.meta))
     entry["meta_base64"] = encode_base64(value.meta, Base64::standard);
   if (!is_utf8(value.content_type)) put_bytes(entry, "content_type", value.content_type);
-  put_bytes(entry, "value", value.value.view());
-  return entry;
+  out += entry.dump(-1, ' ', false, Json::error_handler_t::replace);
+  out.pop_back();  // the closing brace
+  put_json_bytes(out, "value", value.value.view());
+  out += '}';
 }
 
 }  // namespace
@@ -99,9 +103,15 @@ std::string problem_json(const Problem& problem, std::string_view request_id,
 }
 
 std::string siblings_json(const kv::Found& found) {
-  Json values = Json::array();
-  for (const kv::FoundValue& value : found.values) values.push_back(sibling(value));
-  return dump_json(Json{{"context", found.context}, {"values", std::move(values)}});
+  std::string out = R"({"context":)";
+  put_json_text(out, found.context);
+  out += R"(,"values":[)";
+  for (const kv::FoundValue& value : found.values) {
+    if (&value != &found.values.front()) out += ',';
+    put_sibling(out, value);
+  }
+  out += "]}\n";
+  return out;
 }
 
 std::string ring_json(const cluster::View& view, const cluster::State& state,

@@ -134,9 +134,11 @@ class KeyRevision {
       fields.emplace_back("Ouro-Meta-" + std::string(item.name), item.value);
     for (const auto& [name, text] : fields) {
       const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
-      if (api::trimmed(text) == text && std::ranges::none_of(text, is_control)) continue;
+      if (api::is_meta_name(name) && api::trimmed(text) == text &&
+          std::ranges::none_of(text, is_control))
+        continue;
       say_error(escaped(name) + " cannot be sent unchanged as a header, so nothing was stored",
-                "change this key with ouro txn");
+                "change this key with ouro export and ouro import");
       return failed;
     }
     const Result<client::Answer> answer = ask(client_, arguments_.reach, request);

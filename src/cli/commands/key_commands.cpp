@@ -8,6 +8,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/response_parser.hpp"
 #include "kv/request.hpp"
 
 #include <fmt/format.h>
@@ -130,9 +131,8 @@ std::string answer_json(const client::Answer& answer, bool reads) {
   tell("etag", answer.etag.size() > 2 ? answer.etag.substr(1, answer.etag.size() - 2) : "");
   tell("context", answer.context);
   tell("replicas", answer.replicas);
-  const Json body = Json::parse(answer.body, nullptr, false);
-  if (answer.status >= 300 && body.is_object()) {
-    document.update(body);
+  if (answer.status >= 300) {
+    if (const Json body = parse_response(answer.body); body.is_object()) document.update(body);
   } else if (reads && answer.ok()) {
     document["content_type"] = answer.content_type;
     tell("expires", std::string(answer.field("Ouro-Expires")));

@@ -4,6 +4,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "cli/response_parser.hpp"
 #include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
@@ -79,7 +80,7 @@ int for_each_key(const ScanArguments& scan, bool values,
         say("hint: --partial returns the available keys; some may be missing");
       return code;
     }
-    const Json page = Json::parse(answer->body, nullptr, false);
+    const Json page = parse_response(answer->body);
     if (!page.is_object() || !page.contains("items")) {
       say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;

@@ -1,6 +1,7 @@
 #include "cli/interchange/batch_client.hpp"
 
 #include "cli/process.hpp"
+#include "cli/response_parser.hpp"
 #include "net/os/system_random.hpp"
 #include "runtime/url.hpp"
 
@@ -45,7 +46,7 @@ std::optional<Json> BatchClient::post(const std::string& body, std::size_t count
     answer = ask(client_, reach_, request);
   }
   if (answer && answer->ok()) {
-    Json document = Json::parse(answer->body, nullptr, false);
+    Json document = parse_response(answer->body);
     if (document.contains("results") && document["results"].size() == count)
       return std::optional<Json>(std::in_place, std::move(document["results"]));
     answer = Error{ErrorCode::corruption, "cannot parse the response of /v1/batch"};

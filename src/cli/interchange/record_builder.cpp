@@ -111,7 +111,9 @@ Result<std::string> read_meta_fields(const InputObject& object) {
     TextInput input(source_of(nested->text));
     const Result<InputObject> items = read_json_object(input);
     if (!items || peek_json(input))
-      return field_error(object.line, *nested, "must be a JSON object of strings");
+      return field_error(
+          object.line, *nested,
+          fmt::format("must be a JSON object of at most {} strings", import_fields_max));
     for (const InputField& item : items->fields)
       if (const Status added = add_meta_item(object.line, item.name, item, meta); !added)
         return added.error();

@@ -68,6 +68,7 @@ api_units = {
     'strong/shard_routes.cpp',
     'strong/strong_call.cpp',
     # Apart from their folder, where a file-local name clashes.
+    'http/control_escapes.cpp',
     'http/digest.cpp',
   ),
   'api_admin': files(

@@ -152,9 +152,7 @@ void start_log(const std::string& level, const std::string& format) {
 void print_status(const std::string& line) { standard_output().write(escaped(line) + "\n"); }
 
 Status print_audit_records(std::string_view lines) {
-  // JSON permits C1 controls in strings, and has the same escapes for them.
-  const Status written =
-      standard_output().write_and_wait(escaped_lines(lines), std::chrono::seconds(5));
+  const Status written = standard_output().write_and_wait(lines, std::chrono::seconds(5));
   if (written) return {};
   return Error{written.error().code, "standard output: " + written.error().message};
 }

@@ -86,6 +86,18 @@ class Audited(Users, unittest.TestCase):
         return run_ouro("doctor", "--node", f"127.0.0.1:{self.admin.port}", "--token-file", self.token_file).stdout
 
 
+class Text(Audited):
+    def test_the_files_escape_control_characters_and_keep_their_meaning(self):
+        key = "a\x1b\x7f\x9b\u2028\u202e\\\x85z"
+        self.start("audit_key_names = true\n")
+        self.succeed("POST", "/v1/batch", {"ops": [{"op": "put", "bucket": "plain", "key": key}]})
+        self.succeed("PUT", "/v1/auth/roles/r", {"grants": [{"bucket": "plain", "prefix": key, "verbs": ["read"]}]})
+        self.assertEqual(self.process.stop(), 0)
+        lines = b"".join(file.read_bytes() for file in self.audit.glob("*.jsonl")).splitlines()
+        self.assertEqual([line for line in lines if not line.decode().isprintable()], [])
+        self.assertIn(key, [json.loads(line).get("key") for line in lines])
+
+
 class Records(Audited):
     def test_every_operation_that_changes_anything_leaves_a_record_with_its_user(self):
         self.start()

@@ -1,5 +1,6 @@
 #include "api/http/audit_record.hpp"
 
+#include "api/http/control_escapes.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/route.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -78,7 +79,8 @@ void write_audit(security::AccessControl& control, WallTime now, const AuditedRe
   put_audit_text(line, "outcome", record.outcome);
   if (record.status != 0) line.append(R"(,"status":)").append(std::to_string(record.status));
   put_audit_text(line, "detail", record.detail);
-  line += "}\n";
+  // JSON permits C1 controls in strings, and has the same escapes for them.
+  line = escape_controls(line) + "}\n";
   log_for(control.audit, record.event, user.empty()).append(line, now);
 }
 

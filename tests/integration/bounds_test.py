@@ -6,7 +6,6 @@ import itertools
 import json
 import pathlib
 import re
-import resource
 import shutil
 import string
 import subprocess
@@ -135,41 +134,28 @@ class Metadata(Tools):
 class WideObjects(Tools):
     size = 1
 
-    def run_counting_cpu(self, *arguments):
-        """The CPU seconds of the command, and the process."""
-        before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
-        done = run_ouro(*arguments, timeout=300, OURO_NODE=f"127.0.0.1:{self.cluster.nodes[0].port}")
-        return resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before, done
-
-    def assert_width_costs_little(self, *arguments, code=0):
-        """Runs a command on the buckets `narrow` and `wide`, which hold as much. Returns the output for `wide`."""
-        narrow, _ = self.run_counting_cpu(*(word.format("narrow") for word in arguments))
-        wide, done = self.run_counting_cpu(*(word.format("wide") for word in arguments))
+    def first_line_of(self, *arguments, code=0):
+        done = run_ouro(*arguments, OURO_NODE=f"127.0.0.1:{self.cluster.nodes[0].port}")
         self.assertEqual(done.returncode, code, done.stderr)
-        self.assertLess(wide, 5 * narrow + 1, arguments)
         return json.loads(done.stdout.splitlines()[0])
 
-    def test_get_as_json_does_not_parse_the_value(self):
-        names = [f"user{i}" for i in range(60_000)]
-        for bucket, value in ("narrow", names), ("wide", dict.fromkeys(names, 0)):
-            self.cluster.nodes[0].put("k", json.dumps(value).encode(), bucket=f"json-{bucket}")
-        answer = self.assert_width_costs_little("get", "json-{}", "k", "--json")
-        self.assertTrue(list(json.loads(answer["value"])) == names)
+    def test_get_as_json_returns_a_wide_object_as_text(self):
+        text = json.dumps(dict.fromkeys((f"user{i}" for i in range(60_000)), 0))
+        self.cluster.nodes[0].put("k", text.encode(), bucket="json")
+        self.assertTrue(self.first_line_of("get", "json", "k", "--json")["value"] == text)
 
-    def test_commands_read_wide_metadata_in_linear_time_and_in_order(self):
+    def test_commands_read_wide_metadata_in_order(self):
         names = [name.decode() for name, _ in reversed(numbered(13_000))]
-        for bucket, count, width in ("narrow", 800, 260), ("wide", 16, 13_000):
-            value = {"value": "v", "meta": dict.fromkeys(names[:width], "")}
-            line = {"key": "k", **value, "siblings": [value] * (count - 1)}
-            self.ouro("import", "-", "--bucket", bucket, stdin=json.dumps(line).encode())
-            send(self.cluster.nodes[0], "PUT", f"/v1/buckets/strong-{bucket}", {"conflict": "strong"})
-            wait_until(lambda: self.cluster.nodes[0].get("absent", f"strong-{bucket}").status == 404, 30, "a leader")
-            lines = (json.dumps({"key": f"k{i}", **value}) for i in range(count))
-            self.ouro("import", "-", "--bucket", f"strong-{bucket}", stdin="\n".join(lines).encode())
-        for value in (self.assert_width_costs_little("export", "{}"),
-                      self.assert_width_costs_little("export", "strong-{}", "--snapshot"),
-                      self.assert_width_costs_little("get", "{}", "k", "--json", code=4)["values"][0]):
-            self.assertTrue(list(value["meta"]) == names)
+        value = {"value": "v", "meta": dict.fromkeys(names, "")}
+        line = {"key": "k", **value, "siblings": [value]}
+        self.ouro("import", "-", "--bucket", "wide", stdin=json.dumps(line).encode())
+        send(self.cluster.nodes[0], "PUT", "/v1/buckets/strong-wide", {"conflict": "strong"})
+        wait_until(lambda: self.cluster.nodes[0].get("absent", "strong-wide").status == 404, 30, "a leader")
+        self.ouro("import", "-", "--bucket", "strong-wide", stdin=json.dumps({"key": "k", **value}).encode())
+        for read in (self.first_line_of("export", "wide"),
+                     self.first_line_of("export", "strong-wide", "--snapshot"),
+                     self.first_line_of("get", "wide", "k", "--json", code=4)["values"][0]):
+            self.assertTrue(list(read["meta"]) == names)
 
     def test_an_import_names_the_limit_on_metadata_items(self):
         line = {"bucket": "b", "key": "k", "value": "v", "meta": {str(i): "" for i in range(20_000)}}

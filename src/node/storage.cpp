@@ -62,6 +62,11 @@ engine::Db* Storage::database(std::string_view name) const {
   return name == "meta" ? meta.get() : data.get();
 }
 
+Lane& Storage::commit_lane_of(std::string_view name) const {
+  if (name == "strong") return strong_commit_lane();
+  return name == "meta" ? *meta_lane : *commit_lane;
+}
+
 Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::string& directory,
                                               std::uint64_t identity, Lane& commit,
                                               Lane& background) {

@@ -39,6 +39,8 @@ struct Storage {
   bool encrypts() const;
   /// The database in the subdirectory `name`; null if it is not open. On the control loop.
   engine::Db* database(std::string_view name) const;
+  /// The lane that writes the log of an open database. On the control loop.
+  Lane& commit_lane_of(std::string_view name) const;
 
   /// Every database must be opened through this: `encrypted` if there is one, else `disk`.
   FileSystem* files = nullptr;
@@ -46,7 +48,8 @@ struct Storage {
   std::shared_ptr<engine::EncryptedFileSystem> encrypted;  ///< Null without master keys.
   /// Set by the owner of the database "strong". Returns null until that is open.
   std::function<engine::Db*()> strong_database;
-  std::unique_ptr<Lane> key_lane;  ///< Null without master keys.
+  std::function<Lane&()> strong_commit_lane;  ///< Set with strong_database.
+  std::unique_ptr<Lane> key_lane;             ///< Null without master keys.
 
   // Lanes outlive the databases that work on them: declared before.
   std::unique_ptr<Lane> commit_lane, flush_lane, read_lanes, meta_lane, meta_background, scrub_lane,

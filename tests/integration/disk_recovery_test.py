@@ -13,13 +13,14 @@ import unittest.mock
 import cluster
 from cluster import run_ouro, wait_until
 
-# Syncs fail with EIO while the file FAILING exists.
+# Syncs block while the file HANGING exists, and fail with EIO while the file FAILING exists.
 FAILING_DISK_SOURCE = """
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 static int sync_unless_failing(long call, int file) {
+  while (access(getenv("HANGING"), F_OK) == 0) usleep(50000);
   if (access(getenv("FAILING"), F_OK) != 0) return syscall(call, file);
   errno = EIO;
   return -1;
@@ -60,9 +61,14 @@ class ThreeNodes(unittest.TestCase):
 
 
 class FailedDiskTest(ThreeNodes):
+    def setUp(self):
+        super().setUp()
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.root / "failing.so"],
+                       input=FAILING_DISK_SOURCE.encode(), check=True)
+
     def launch_on_failing_disk(self, server):
         with unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(self.root / "failing.so"),
-                                      FAILING=str(self.root / "failing"),
+                                      FAILING=str(self.root / "failing"), HANGING=str(self.root / "hanging"),
                                       ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"):
             server.launch()
 
@@ -71,9 +77,21 @@ class FailedDiskTest(ThreeNodes):
         (self.root / "failing").touch()
         self.servers[1].node.put("k", "v")
 
+    def test_a_disk_that_hangs_is_reported_until_it_responds(self):
+        first, second, _ = self.servers
+        self.launch_on_failing_disk(first)
+        self.start_all()
+        (self.root / "hanging").touch()
+        self.assertEqual(second.node.put("k", "v").status, 201)
+        wait_for_reason(first, "the disk hangs")
+        self.assertEqual(probe(first, "/livez")[0], 200)
+        self.assertIn('ouro_node_fault{code="storage_failed"} 1', probe(first, "/metrics")[1])
+        wait_until(lambda: b"the disk hangs" in run_ouro("doctor", "--node", f"127.0.0.1:{second.node.port}").stdout,
+                   60, "doctor reports the disk")
+        (self.root / "hanging").unlink()
+        wait_until(first.is_ready, 60, "the node is ready again")
+
     def test_a_node_exits_once_and_then_stays_up_and_reports_the_error(self):
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.root / "failing.so"],
-                       input=FAILING_DISK_SOURCE.encode(), check=True)
         first, second, _ = self.servers
         self.launch_on_failing_disk(first)
         self.start_all()

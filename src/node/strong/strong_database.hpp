@@ -29,6 +29,8 @@ class StrongDatabase {
   void prepare(World& world);
   /// After prepare(). Opening, deleting and repairing replicas happens here.
   Lane& upkeep_lane() { return *upkeep_; }
+  /// While the database is open.
+  Lane& commit_lane() { return *commit_; }
 
   struct Options {
     std::string directory;

@@ -38,6 +38,7 @@ StrongSupervisor::StrongSupervisor(Parts parts)
       timer_(parts.world.control().clock().make_timer()),
       nursery_(parts.world.control().executor(), parts.world.control().clock()) {
   parts_.storage.strong_database = [this] { return database_.db(); };
+  parts_.storage.strong_commit_lane = [this]() -> Lane& { return database_.commit_lane(); };
 }
 
 Status StrongSupervisor::start() {

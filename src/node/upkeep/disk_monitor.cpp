@@ -65,6 +65,7 @@ Task<void> DiskMonitor::close() {
 Task<void> DiskMonitor::run() {
   while (!closing_) {
     check_failure();
+    check_stalls();
     report_health();
     if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + disk_monitor_tick);
   }
@@ -101,13 +102,25 @@ std::string DiskMonitor::check_failure() {
   return remedy_;
 }
 
+void DiskMonitor::check_stalls() {
+  bool stalled = false;
+  for (const char* const name : {"data", "meta", "strong"}) {
+    const engine::Db* const db = parts_.storage.database(name);
+    if (db == nullptr) continue;
+    StallDetector& detector = stalls_[name];
+    detector.look(parts_.storage.commit_lane_of(name), db->stats().commits);
+    stalled = stalled || detector.stalled();
+  }
+  if (std::exchange(stalled_, stalled) != stalled) parts_.stall_changed();
+}
+
 // The others ask this node last then, and do not count on it when they decide to exit.
 void DiskMonitor::report_health() {
   const bool impaired = parts_.is_incomplete() ||
                         parts_.storage.data->pressure().permille >= pressure_of_stall ||
                         parts_.storage.meta->pressure().permille >= pressure_of_stall;
   impaired_looks_ = impaired ? impaired_looks_ + 1 : 0;
-  const bool reported = !remedy_.empty() || impaired_looks_ >= impaired_looks_min;
+  const bool reported = stalled_ || !remedy_.empty() || impaired_looks_ >= impaired_looks_min;
   parts_.control.liveness().set_health(reported ? cluster::swim::health_disk_stall
                                                 : cluster::swim::health_good);
 }

@@ -7,10 +7,12 @@
 #include "engine/maintenance.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/restart_policy.hpp"
+#include "node/upkeep/stall_detector.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -32,6 +34,7 @@ class DiskMonitor {
     std::string directory;                ///< The node's.
     std::function<bool()> is_incomplete;  ///< Whether arcs are still to be loaded or rebuilt.
     std::function<void(Error)> exit;      ///< Called at most once, with code io.
+    std::function<void()> stall_changed;  ///< Called when stalled() changes.
   };
   explicit DiskMonitor(Parts parts);
 
@@ -42,10 +45,13 @@ class DiskMonitor {
 
   /// Applies the policy now. Returns what to do about failed storage; empty if it has not failed.
   std::string check_failure();
+  /// Whether the writes of a database hang.
+  bool stalled() const { return stalled_; }
 
  private:
   Task<void> run();
   Task<void> record_run();
+  void check_stalls();
   void report_health();
   Survivors survivors() const;
 
@@ -55,7 +61,8 @@ class DiskMonitor {
   RestartPolicy policy_;
   unsigned impaired_looks_ = 0;  // in a row
   std::string remedy_;
-  bool retired_ = false, closing_ = false;
+  std::map<std::string, StallDetector> stalls_;  // by database
+  bool stalled_ = false, retired_ = false, closing_ = false;
   std::unique_ptr<Timer> timer_, record_timer_;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

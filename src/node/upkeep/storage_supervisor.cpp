@@ -32,6 +32,13 @@ api::StorageIssue write_issue(const engine::Health& health, const std::string& f
           "close idle connections or raise the limit on open files; writes resume automatically"};
 }
 
+api::StorageIssue stall_issue() {
+  return {"the disk hangs: no write has completed for " +
+              std::to_string(StallDetector::stalled_looks_min) + " s or more",
+          "check the disk or volume, and stop the node if it stays blocked; writes resume "
+          "automatically"};
+}
+
 // The metadata is in memory and is read from disk only at start-up.
 api::StorageIssue metadata_issue(const engine::Health& meta) {
   if (meta.damaged.empty()) return {};
@@ -71,7 +78,7 @@ void StorageSupervisor::start() { nursery_.spawn(run()); }
 void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
   const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
   monitor_.emplace(DiskMonitor::Parts{loop_, storage_, control, self, directory_, is_incomplete,
-                                      std::move(exit)});
+                                      std::move(exit), [this] { publish(); }});
   monitor_->start();
 }
 
@@ -158,6 +165,7 @@ void StorageSupervisor::publish() {
   const engine::Health worst = worst_write_health(storage_);
   api::StorageReport now;
   now.writes = write_issue(worst, monitor_ ? monitor_->check_failure() : std::string());
+  if (now.writes.text.empty() && monitor_ && monitor_->stalled()) now.writes = stall_issue();
   if (repair_) {
     now.corruption = repair_->issue();
     now.rebuilding = repair_->rebuilding();

@@ -26,6 +26,7 @@ void write_identity(Exposition& out, const Instruments& instruments, const Vital
   std::set<std::string> codes;
   for (const NodeFault& fault : vitals.faults)
     if (!fault.transient) codes.insert(fault.code);
+  if (!vitals.storage_problem.empty()) codes.insert("storage_failed");
   out.gauge("ouro_node_fault", "1 for each lasting fault that this node reports to ouro doctor.");
   for (const std::string& code : codes) out.sample(1, {{"code", code}});
 }

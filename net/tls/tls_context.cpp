@@ -93,6 +93,15 @@ bool passes_through(const CertificateStack* chain, const openssl::Certificates& 
   return false;
 }
 
+bool has_key_of_root(const X509* certificate, const openssl::Certificates& authorities) {
+  const bool found = std::ranges::any_of(authorities, [certificate](const auto& authority) {
+    return X509_self_signed(authority.get(), 0) == 1 &&
+           EVP_PKEY_eq(X509_get0_pubkey(certificate), X509_get0_pubkey(authority.get())) == 1;
+  });
+  ERR_clear_error();  // keys of different types leave an error
+  return found;
+}
+
 int select_http1(SSL* /*connection*/, const unsigned char** chosen, unsigned char* chosen_size,
                  const unsigned char* offered, unsigned offered_size, void* /*user*/) {
   for (unsigned at = 0; at < offered_size && offered[at] < offered_size - at;
@@ -202,7 +211,7 @@ struct TlsContext::Impl {
 
   Status set_identity(const TlsMaterial& material) {
     const std::string& name = material.certificate.name;
-    const auto chain = openssl::parse_certificates(material.certificate.text, name);
+    auto chain = openssl::parse_certificates(material.certificate.text, name);
     if (!chain) return chain.error();
     const auto private_key = openssl::parse_key(material.key.text, material.key.name);
     if (!private_key) return private_key.error();
@@ -221,6 +230,11 @@ struct TlsContext::Impl {
     if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1)
       return bad_material(name + " does not allow server authentication (extended key usage)");
     key = openssl::key_fingerprint(leaf);
+    // Verification ends at a trusted root, so a cross-signed or older copy of it may expire.
+    const auto root = std::find_if(chain->begin() + 1, chain->end(), [this](const auto& each) {
+      return has_key_of_root(each.get(), client_cas) || has_key_of_root(each.get(), peer_cas);
+    });
+    chain->erase(root, chain->end());
     validity = first_to_expire(*chain);
     authorities = std::make_unique<AuthorityUse>(trusted(), *chain);
     return {};

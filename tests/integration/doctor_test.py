@@ -128,6 +128,19 @@ class Certificates(DoctorTest):
         finding = self.await_only(process, "(client_ca, peer_ca) that expires in 8 days")
         self.paste(process, finding["fix"].replace("OLD", "live"))
 
+    def test_an_expired_copy_of_the_root_in_the_chain_is_not_reported(self):
+        files, process = self.issue("n1"), self.process("n1")
+        self.authority("retired", -900, -100)
+        tool("openssl", "x509", "-x509toreq", "-in", self.security / "ca.crt", "-key", self.security / "ca.key",
+             "-out", self.root / "request")
+        cross_signed = tool("openssl", "ca", "-batch", "-notext", "-config", "ca.conf", "-cert", "ca.crt",
+                            "-keyfile", "ca.key", "-in", self.root / "request", "-preserveDN",
+                            "-startdate", "20200101000000Z", "-enddate", "20210101000000Z", cwd=self.root / "retired")
+        (files / "node.crt").write_bytes((files / "node.crt").read_bytes() + cross_signed)
+        process.start("--security-dir", str(files))
+        wait_until(lambda: 'certificate="peer"' in self.metrics(process), SECONDS, "the expiry is exported")
+        self.assertEqual([each for each in self.complaints(process) if "certificate" in each["what"]], [])
+
     def test_a_node_that_keeps_failing_its_handshakes_is_reported(self):
         first, outsider, other = self.started("n1"), self.process("n2"), self.root / "other"
         self.ouro("security", "init", "--dir", other)

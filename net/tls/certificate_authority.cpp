@@ -161,6 +161,10 @@ Result<std::string> leaf_key_fingerprint(const PemFile& file) {
   if ((X509_get_extension_flags(chain->front().get()) & EXFLAG_CA) != 0)
     return Error{ErrorCode::invalid_argument,
                  file.name + " is the certificate of a CA: remove it from client_ca_file instead"};
+  for (std::size_t i = 1; i < chain->size(); ++i)
+    if (X509_check_ca((*chain)[i].get()) == 0)
+      return Error{ErrorCode::invalid_argument,
+                   file.name + " has several client certificates: revoke one at a time"};
   return openssl::key_fingerprint(chain->front().get());
 }
 

@@ -28,8 +28,12 @@ Result<std::string> parse_bearer_token(std::string_view text, const std::string&
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
   text = text.substr(0, text.find_last_not_of(blanks) + 1);
   const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
-  if (text.empty() || text.size() > size_max || !printable)
+  if (text.empty() || !printable)
     return bad_connection_flag(origin + " must contain one token and nothing else");
+  if (text.size() > size_max)
+    return bad_connection_flag(origin +
+                               " has a token of more than 8 KiB: if it is a JWT, have "
+                               "its issuer include fewer groups or claims");
   return std::string(text);
 }
 

@@ -268,6 +268,8 @@ class Certificates(IdentityTest):
         self.start()
         node = self.security / "nodes/n1"
         mistakes = {"of a CA": node / "ca.crt", "no PEM certificate": node / "node.key", "cannot read": "abc"}
+        mistakes["one at a time"] = self.root / "both.crt"
+        mistakes["one at a time"].write_text("".join(self.certificate(name)[0].read_text() for name in ("a", "b")))
         for text, word in mistakes.items():
             done = run_ouro("certificate", "revoke", word, *self.flags(self.n1))
             self.assertEqual(done.returncode, 2, text)
@@ -287,6 +289,12 @@ class TokenFiles(IdentityTest):
         self.start()
         self.file = self.root / "shop.token"
         self.first = self.renew()
+
+    def test_a_token_that_is_too_long_is_named_as_such(self):
+        replace_file(self.file, "a" * 8193)
+        done = run_ouro("auth", "whoami", *self.flags(self.n1)[:4], "--token-file", self.file)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn(b"more than 8 KiB", done.stderr)
 
     def renew(self):
         """Writes a new token to the file, and returns its id."""

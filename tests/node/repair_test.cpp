@@ -216,6 +216,7 @@ TEST_CASE("a write to a name that is about to be forgotten waits, and is there a
   REQUIRE(t.cluster.carry_out(n1, cluster::DropBucket{"x"}, 5s));
   const auto closed = t.cluster.carry_out(n1, cluster::CloseNames{{"x"}}, 5s);
   REQUIRE(closed);
+  REQUIRE(t.cluster.wait(5s, [&] { return t.cluster.state(n2)->epoch >= closed->epoch; }));
   auto writing = t.cluster.put(n2, {"x", "k"}, "v", std::nullopt, 10s);
   const auto written = sim::start(t.cluster.scheduler(), sim::outside, std::move(writing));
   t.pass(1s);

@@ -95,8 +95,9 @@ struct Nodes {
     REQUIRE(files > 0);
   }
   bool heals() {
-    return cluster.wait(90s,
-                        [&] { return first.metric("quarantined_files") > 0 && first.is_sound(); });
+    if (!cluster.wait(90s, [&] { return first.metric("quarantined_files") > 0; })) return false;
+    pass(1100ms);  // the progress of a rebuild is sampled once a second
+    return cluster.wait(90s, [&] { return first.is_sound(); });
   }
 
   SimCluster cluster;

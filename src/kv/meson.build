@@ -1,3 +1,6 @@
+# The schema of the peer messages. Only tests generate code from it.
+wire_schema = files('wire/messages.proto')
+
 kv_units = {
   'kv_model': files(
     'flow/arc_load.cpp',

@@ -2,6 +2,7 @@
 #include "cluster/state/command_codec.hpp"
 #include "raft/types.hpp"
 #include "tests/cluster/state_fixture.hpp"
+#include "tests/support/must.hpp"
 
 #include <optional>
 #include <string>
@@ -161,13 +162,13 @@ TEST_CASE("a revoked key needs feature level 3, and is in the snapshot until it 
   CHECK(check_level(revoke, 2).has_error());
   CHECK(check_level(revoke, 3).has_value());
   State state = with_one_token();
-  done(state, std::get<ChangeAccess>(decode_command(encode_command(revoke)).value().body));
+  done(state, std::get<ChangeAccess>(must(decode_command(encode_command(revoke))).body));
   unchanged(state, key_change(key, Revocation{8}));
-  CHECK(decode_state(encode_state(state)).value().access.revocations.at(key).revoked == 7);
+  CHECK(must(decode_state(encode_state(state))).access.revocations.at(key).revoked == 7);
   refused(state, key_change("AB", Revocation()));
   done(state, key_change(key, std::nullopt));
   CHECK(refused(state, key_change(key, std::nullopt)).code == ErrorCode::not_found);
-  CHECK(decode_state(encode_state(state)).value().access.revocations.empty());
+  CHECK(must(decode_state(encode_state(state))).access.revocations.empty());
 }
 
 TEST_CASE("the most revocations fit into one command") {

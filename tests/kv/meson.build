@@ -2,7 +2,7 @@
 wire_generator = generator(find_program('protoc'), output: ['@BASENAME@.pb.h', '@BASENAME@.pb.cc'],
   arguments: ['--proto_path=@SOURCE_DIR@/src/kv/wire', '--cpp_out=@BUILD_DIR@', '@INPUT@'])
 suites += {'wire_schema': [
-  files('wire_schema_test.cpp') + [wire_generator.process(files('../../src/kv/wire/messages.proto'))],
+  files('wire_schema_test.cpp') + [wire_generator.process(wire_schema)],
   [kv, protobuf]]}
 
 suites += {'kv': [

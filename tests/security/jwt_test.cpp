@@ -7,6 +7,7 @@
 #include "sim/lane.hpp"
 #include "sim/run.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/must.hpp"
 
 #include <openssl/evp.h>
 
@@ -73,7 +74,7 @@ struct Issuer {
       return served;
     };
     IdentitySettings settings;
-    settings.jwt = {"i", "a", "sub", NameMap::parse("*=*").value()};
+    settings.jwt = {"i", "a", "sub", must(NameMap::parse("*=*"))};
     settings.jwks = {location, 60s, load};
     keeper.configure(std::move(settings));
   }
@@ -232,9 +233,9 @@ TEST_CASE("a key set keeps its usable keys, and is an error if it has only other
         R"({"kty":"RSA","e":"AQ","n":")" + modulus + "\"}"}) {
     CAPTURE(bad);
     CHECK(parse_jwks(key_set(bad)).has_error());
-    CHECK(parse_jwks(key_set(std::string(bad).append(",").append(good))).value().size() == 1);
+    CHECK(must(parse_jwks(key_set(std::string(bad).append(",").append(good)))).size() == 1);
   }
-  CHECK(parse_jwks(key_set("")).value().empty());
+  CHECK(must(parse_jwks(key_set(""))).empty());
   for (const char* const text : {"", "[]", R"({"keys":{}})", R"({"jwks_uri":"https://a"})"})
     CHECK(parse_jwks(text).has_error());
 }

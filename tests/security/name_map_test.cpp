@@ -1,6 +1,7 @@
 #include "security/name_map.hpp"
 
 #include "tests/support/catch.hpp"
+#include "tests/support/must.hpp"
 
 #include <string>
 #include <vector>
@@ -9,7 +10,7 @@ namespace ouro::security::name_map_test {
 namespace {
 
 std::string mapped(const std::string& rules, const std::vector<std::string>& texts) {
-  return NameMap::parse(rules).value().map(texts);
+  return must(NameMap::parse(rules)).map(texts);
 }
 
 TEST_CASE("the stars of a name are replaced by what those of the pattern match") {
@@ -46,7 +47,7 @@ TEST_CASE("a malformed rule is an error") {
     CAPTURE(rules);
     CHECK(NameMap::parse(rules).has_error());
   }
-  CHECK(NameMap::parse("").value().empty());
+  CHECK(must(NameMap::parse("")).empty());
 }
 
 }  // namespace

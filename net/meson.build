@@ -37,6 +37,7 @@ net_units = {
     'http/http_server.cpp',
     'tls/authority_use.cpp',
     'tls/certificate_authority.cpp',
+    'tls/certificate_coverage.cpp',
     'tls/openssl.cpp',
     'tls/san_pattern.cpp',
     'tls/stream.cpp',

@@ -1,5 +1,6 @@
 #include "cli/process_faults.hpp"
 
+#include "base/shell_words.hpp"
 #include "cli/log.hpp"
 #include "cli/process_budget.hpp"
 #include "cli/span_export.hpp"
@@ -16,6 +17,18 @@ namespace {
 api::NodeFault advisory_fault(std::string code, std::string text, std::string fix) {
   return {
       .code = std::move(code), .text = std::move(text), .fix = std::move(fix), .advisory = true};
+}
+
+// Nodes do not compare each other's addresses with certificates, so only clients are affected.
+api::NodeFault dropped_host_fault(const TlsService::ClientHosts& hosts) {
+  std::vector<std::string> command{"ouro", "security", "node", "NAME"};
+  for (const std::string& host : hosts.covered) command.insert(command.end(), {"--host", host});
+  return {
+      .code = "host_not_in_certificate",
+      .text = fmt::format("has a new TLS certificate that no longer covers {}, so clients that "
+                          "connect there reject it: issue one that does, and copy it to the node",
+                          fmt::join(hosts.dropped, ", ")),
+      .fix = shell_command(command)};
 }
 
 }  // namespace
@@ -53,6 +66,8 @@ std::vector<api::NodeFault> ProcessFaults::current() {
                                     "keeps failing TLS handshakes with other nodes (" + *why +
                                         "): correct or stop the node whose address the log names",
                                     "ouro node logs --level warn"));
+  if (const TlsService::ClientHosts hosts = tls_.client_hosts(); !hosts.dropped.empty())
+    faults.push_back(dropped_host_fault(hosts));
   if (const auto why = spans_.lasting_failure(now))
     faults.push_back(advisory_fault(
         "trace_export_failing",

@@ -112,7 +112,7 @@ void print_now(const std::string& line) {
 class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, const TlsService& tls, ServiceManager& manager,
+      SpanExport& spans, ProcessBudget& budget, TlsService& tls, ServiceManager& manager,
       StartupServer& startup, ProcessFaults& faults)
       : command_(command),
         config_(std::move(config)),
@@ -155,6 +155,7 @@ class Run {
     if (read) {
       outcome = take_over(config_, *read);
       faults_.reloaded(outcome);
+      tls_.set_http_names(config_.http_names);
       config_.admin_token = read->admin_token;
       co_await apply();
       spdlog::info("msg=\"configuration reloaded\" {}", reload_text(outcome));
@@ -357,7 +358,7 @@ class Run {
   node::Node& node_;
   SpanExport& spans_;
   ProcessBudget& budget_;
-  const TlsService& tls_;
+  TlsService& tls_;
   ServiceManager& manager_;
   StartupServer& startup_;
   ProcessFaults& faults_;
@@ -414,6 +415,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   };
   told.spans = &spans;
   told.faults = [&faults] { return faults.current(); };
+  told.trust = [&tls] { return (*tls)->trust_document(); };
   told.machine_boot = net::monotonic_clock_id();
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);

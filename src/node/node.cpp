@@ -223,6 +223,7 @@ class Node::Impl {
   }
 
   Task<std::string> tell_settings() const { co_return config_.settings; }
+  Task<std::string> trust_document() const { co_return config_.trust(); }
   Task<void> set_settings(std::string settings) {
     config_.settings = std::move(settings);
     co_return;
@@ -317,6 +318,8 @@ class Node::Impl {
     documents.provide("config", [this](const api::DocumentRequest&) { return tell_settings(); });
     if (config_.reload)
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });
+    if (config_.trust)
+      documents.provide("trust", [this](const api::DocumentRequest&) { return trust_document(); });
     access_->provide(documents);
     supervisor_.provide(documents);
   }

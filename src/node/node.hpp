@@ -106,6 +106,8 @@ struct NodeConfig {
   std::function<Resources()> resources = [] { return Resources(); };
   /// The current faults of the process, which the node reports with its own. On the control loop.
   std::function<std::vector<api::NodeFault>()> faults{};
+  /// The node document "trust" (docs/formats.md). Called from any thread.
+  std::function<std::string()> trust{};
   /// The most that background work moves, for each event loop: arcs from other nodes, hints,
   /// repairs. Clients' requests slow it down further. 0: as fast as they allow.
   std::size_t transfer_bytes_per_second = std::size_t{32} << 20;

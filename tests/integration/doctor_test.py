@@ -99,6 +99,49 @@ class Certificates(DoctorTest):
             self.issue(process.name)
         self.await_none(processes[0])
 
+    def test_a_step_that_is_skipped_in_replacing_the_ca_is_reported_before_a_connection_fails(self):
+        processes, new = self.founded(), self.root / "new"
+        self.ouro("security", "init", "--dir", new, "--secrets-from", self.security)
+        files = {process.name: self.security / "nodes" / process.name for process in processes}
+        old_ca, new_ca = ((each / "ca.crt").read_text() for each in (self.security, new))
+        for directory in (self.security, files["n1"]):
+            (directory / "ca.crt").write_text(old_ca + new_ca)
+
+        def renew(name):
+            issued = self.issue(name, new)
+            for file in ("node.key", "node.crt"):
+                shutil.copy(issued / file, files[name])
+
+        renew("n1")
+        finding = self.await_only(processes[1], "n1 has a certificate whose CA is not trusted by n2 and n3")
+        self.assertEqual(finding["grade"], "problem")
+        for name in ("n2", "n3"):
+            self.paste(processes[1], finding["fix"].replace("CA_CERTIFICATE", "new/ca.crt")
+                       .replace("PEER_CA_FILE", f"security/nodes/{name}/ca.crt"))
+        self.await_none(processes[1])
+
+        (files["n1"] / "ca.crt").write_text(new_ca)
+        self.await_only(processes[1], "each of n2 and n3 has a certificate whose CA is not trusted by n1")
+        renew("n2")
+        renew("n3")
+        self.await_none(processes[1])
+
+    def test_a_renewal_that_drops_a_host_in_use_is_reported(self):
+        config, issue = self.root / "ouro.toml", ("security", "node", "n1", "--dir", self.security)
+        config.write_text('http_names = ["kv.example", "old.example", "proxy.example"]\n')
+        self.ouro(*issue, *(f"--host={host}" for host in ("127.0.0.2", "kv.example", "old.example", "unused.example")))
+        process = self.process("n1")
+        process.start("--security-dir", str(self.security / "nodes/n1"), "--config", str(config),
+                      "--advertise", "127.0.0.2")
+        self.await_none(process)
+        self.ouro(*issue, "--host", "127.0.0.3")
+        self.await_only(process, "no longer covers 127.0.0.2, kv.example, old.example, so")
+        config.write_text('http_names = ["kv.example", "proxy.example"]\n')
+        self.ouro("config", "reload", *self.flags(process))
+        finding = self.await_only(process, "no longer covers 127.0.0.2, kv.example, so")
+        self.paste(process, finding["fix"].replace("NAME", "n1") + " --dir security")
+        self.await_none(process)
+
     def test_only_a_ca_in_use_is_reported(self):
         files, process = self.issue("n1"), self.process("n1")
         own = (files / "ca.crt").read_text()

@@ -162,6 +162,15 @@ class Jwts(IdentityTest):
         self.assert_ends(lasting)
         self.assertEqual([self.user_of(token), self.user_of(second.sign(claims()))], [401, "shop"])
 
+    def test_a_key_set_without_a_usable_key_is_reported(self):
+        self.jwks.write_text(key_set())
+        self.start(**self.settings)
+        wait_until(lambda: "n1 rejects every JWT" in self.doctor(), SECONDS, "doctor reports the empty set")
+        replace_file(self.jwks, '{"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}')
+        wait_until(lambda: "none of its keys is usable" in self.doctor(), SECONDS, "doctor reports the key")
+        replace_file(self.jwks, key_set(self.key))
+        wait_until(lambda: "JWT" not in self.doctor(), SECONDS, "doctor reports nothing")
+
     def test_keys_from_a_url_rotate_and_an_outage_is_reported(self):
         own = self.issue("issuer")
         server = KeyServer(own / "node.crt", own / "node.key", "secret")

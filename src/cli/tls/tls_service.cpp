@@ -2,10 +2,13 @@
 
 #include "cli/tls/tls_settings.hpp"
 #include "net/os/secret_file.hpp"
+#include "net/tls/certificate_coverage.hpp"
 #include "net/tls/tls_endpoint.hpp"
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -43,12 +46,32 @@ Result<net::TlsMaterial> read_tls_material(const Config& config, net::TlsUse use
   return material;
 }
 
+std::string identifiers_json(const std::vector<std::string>& identifiers) {
+  return identifiers.empty() ? "[]" : fmt::format(R"(["{}"])", fmt::join(identifiers, R"(",")"));
+}
+
+TlsService::ClientHosts hosts_after(const TlsService::ClientHosts& before,
+                                    const std::vector<std::string>& hosts,
+                                    const net::PemFile& certificate) {
+  TlsService::ClientHosts after;
+  for (const std::string& host : hosts) {
+    if (std::ranges::count(after.covered, host) > 0) continue;
+    const bool covers = net::covers_host(certificate, host);
+    if (!covers && std::ranges::count(before.covered, host) == 0) continue;
+    after.covered.push_back(host);
+    if (!covers) after.dropped.push_back(host);
+  }
+  return after;
+}
+
 /// The credentials of one port.
 class TlsPort {
  public:
   TlsPort(net::TlsUse use, TlsMode mode) : use_(use), mode_(mode) {}
 
   net::TlsEndpoint* endpoint() const { return endpoint_.get(); }
+  /// For the thread that calls load().
+  const net::TlsMaterial& material() const { return in_use_; }
   const RepeatedFailure& failures() const { return failures_; }
 
   /// Puts the files to use if they differ from those in use.
@@ -104,11 +127,21 @@ struct TlsService::Impl {
   explicit Impl(const Config& given)
       : config(given),
         http(net::TlsUse::http, http_tls_mode(given)),
-        peers(net::TlsUse::peer, peer_tls_mode(given)) {}
+        peers(net::TlsUse::peer, peer_tls_mode(given)),
+        http_names(given.http_names) {}
 
   Status load() {
+    const net::PemFile for_clients = http.material().certificate;
+    const net::TlsMaterial for_nodes = peers.material();
     const Status for_http = http.load(config);
     const Status for_peers = peers.load(config);
+    const std::lock_guard lock(mutex);
+    if (peers.material() != for_nodes) trust = net::peer_trust_of(peers.material());
+    if (std::exchange(names_changed, false) || http.material().certificate != for_clients) {
+      std::vector<std::string> all = http_names;
+      all.insert(all.begin(), config.node().host);
+      hosts = hosts_after(hosts, all, http.material().certificate);
+    }
     return for_http ? for_peers : for_http;
   }
 
@@ -132,9 +165,13 @@ struct TlsService::Impl {
 
   const Config config;
   TlsPort http, peers;
-  std::mutex mutex;  // for the next two
+  std::mutex mutex;  // for the next six
   bool stopping = false;
   std::string reload_error;
+  net::PeerTrust trust;
+  ClientHosts hosts;
+  std::vector<std::string> http_names;
+  bool names_changed = false;
   std::condition_variable wake;
   std::thread watcher;
 };
@@ -163,6 +200,23 @@ net::TlsEndpoint* TlsService::peers() const { return impl_->peers.endpoint(); }
 
 std::optional<std::string> TlsService::failing_peer_handshakes(RepeatedFailure::Time now) const {
   return impl_->peers.failures().lasting(now);
+}
+
+std::string TlsService::trust_document() const {
+  const std::lock_guard lock(impl_->mutex);
+  return fmt::format(R"({{"signers":{},"trusted":{}}})", identifiers_json(impl_->trust.signers),
+                     identifiers_json(impl_->trust.trusted));
+}
+
+TlsService::ClientHosts TlsService::client_hosts() const {
+  const std::lock_guard lock(impl_->mutex);
+  return impl_->hosts;
+}
+
+void TlsService::set_http_names(std::vector<std::string> names) {
+  const std::lock_guard lock(impl_->mutex);
+  impl_->http_names = std::move(names);
+  impl_->names_changed = true;
 }
 
 Resources::Tls TlsService::report() const {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::net {
 class TlsEndpoint;
@@ -34,6 +35,17 @@ class TlsService {
   Resources::Tls report() const;
   /// Why handshakes on the peer port fail, if that has lasted.
   std::optional<std::string> failing_peer_handshakes(RepeatedFailure::Time now) const;
+  /// The node document "trust" (docs/formats.md).
+  std::string trust_document() const;
+
+  /// The hosts by which clients reach this node: the one that it advertises, and `http_names`.
+  struct ClientHosts {
+    std::vector<std::string> covered;  ///< By any certificate of the client port since the start.
+    std::vector<std::string> dropped;  ///< Those of `covered` that the current one lacks.
+  };
+  ClientHosts client_hosts() const;
+  /// After a reload. Takes effect within a second.
+  void set_http_names(std::vector<std::string> names);
 
  private:
   struct Impl;

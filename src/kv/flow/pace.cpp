@@ -42,6 +42,8 @@ Duration slowest(std::vector<Duration>& latencies) {
 void Pace::limit(Limits limits) {
   if (limits.priority == BackgroundPriority::recovery || limits.least > limits.most)
     limits.least = limits.most;
+  // Work that was charged at a lower limit must not delay what follows.
+  if (limits.most > limits_.most) free_at_ = Instant();
   limits_ = limits;
   rate_ = std::clamp(rate_, limits_.least, limits_.most);
 }

@@ -56,6 +56,8 @@ struct NodeSituation {
   };
   Limits limits{};
   std::string url{};  ///< Of its client port.
+  /// Identifiers of the CAs that can verify its node certificate, and of those that it trusts.
+  std::vector<std::string> signers{}, trusted{};
 };
 
 /// Two live members that cannot connect in at least one direction. All by name.

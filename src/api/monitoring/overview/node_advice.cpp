@@ -31,6 +31,8 @@ constexpr std::array faults_with_examples{"shard_degraded"sv, "shard_forgot"sv, 
 /// Only a metadata leader can end them.
 constexpr std::array faults_without_leader{"admin_token_not_enrolled"sv, "metadata_lost"sv,
                                            "not_registered"sv};
+/// Faults for which nodes reject the connections of another.
+constexpr std::array faults_that_reject{"peer_key_rejected"sv, "peer_ca_untrusted"sv};
 /// What the other nodes see of a node whose key they reject.
 constexpr std::array faults_of_rejected_key{"node_rejects_requests"sv, "peer_handshakes_failing"sv};
 
@@ -88,10 +90,9 @@ class SharedFaults {
 
   std::string cause_of(const NodeFault& fault) const {
     if (!situation_.has_leader && is_among(faults_without_leader, fault.code)) return "no_leader";
-    if (is_among(faults_of_rejected_key, fault.code) &&
-        std::ranges::any_of(
-            groups_, [](const Group& group) { return group.first.code == "peer_key_rejected"; }))
-      return "peer_key_rejected";
+    if (is_among(faults_of_rejected_key, fault.code))
+      for (const Group& group : groups_)
+        if (is_among(faults_that_reject, group.first.code)) return group.first.code;
     if (fault.code != "shard_degraded") return {};
     for (const NodeSituation& node : situation_.nodes)
       // Release 0.2.0 does not say which voter is missing.
@@ -143,6 +144,25 @@ void add_limit_faults(const NodeSituation& node, SharedFaults& shared) {
                 "ouro serve --loops N"});
 }
 
+// Open connections are not verified again, so nothing fails until one is reopened.
+void add_trust_fault(const NodeSituation& node, const Situation& situation, SharedFaults& shared) {
+  if (node.lost || node.signers.empty()) return;
+  std::vector<std::string> rejecting;
+  for (const NodeSituation& other : situation.nodes)
+    if (!other.lost && !other.trusted.empty() &&
+        std::ranges::find_first_of(node.signers, other.trusted) == node.signers.end())
+      rejecting.push_back(other.name);
+  if (rejecting.empty()) return;
+  const std::string others = name_list(rejecting);
+  shared.add(node, Severity::critical,
+             {"peer_ca_untrusted",
+              fmt::format("has a certificate whose CA is not trusted by {0}, so new connections "
+                          "between them fail: append that CA to the peer_ca_file of {0}, and "
+                          "restart no node until then",
+                          others),
+              "cat CA_CERTIFICATE >> PEER_CA_FILE"});
+}
+
 }  // namespace
 
 std::vector<Advice> node_advice(const Situation& situation) {
@@ -154,6 +174,7 @@ std::vector<Advice> node_advice(const Situation& situation) {
       if (!is_starting) shared.add(node, severity_of(fault), fault);
     }
     add_limit_faults(node, shared);
+    add_trust_fault(node, situation, shared);
     if (node.slow && !node.silent_for && !node.lost)
       shared.add(node, Severity::info, {"node_slow", "responds slowly", "ouro cluster status"});
   }

@@ -48,6 +48,15 @@ std::vector<NodeFault> faults_in(const Json& vitals) {
   return faults;
 }
 
+std::vector<std::string> trust_list(const Json& vitals, const char* name) {
+  std::vector<std::string> identifiers;
+  const auto trust = vitals.find("trust");
+  if (trust == vitals.end() || !trust->contains(name)) return identifiers;
+  for (const Json& each : trust->at(name))
+    if (each.is_string()) identifiers.push_back(each.get<std::string>());
+  return identifiers;
+}
+
 NodeSituation::Limits limits_at(const Json& vitals) {
   const auto count = [&vitals](std::string_view name) {
     return static_cast<std::uint64_t>(number_at(vitals, "limits", name));
@@ -221,6 +230,8 @@ class Overview {
     situation.storage_remedy = text_at(vitals, "storage_remedy");
     situation.clock_ahead = told->clock_ahead;
     situation.limits = limits_at(vitals);
+    situation.signers = trust_list(vitals, "signers");
+    situation.trusted = trust_list(vitals, "trusted");
     if (const double total = number_at(vitals, "disk", "total"); total > 0)
       situation.disk_free = number_at(vitals, "disk", "free") / total;
     transferred_ += static_cast<std::uint64_t>(number_at(vitals, "transfers", "bytes"));

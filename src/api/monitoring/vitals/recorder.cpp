@@ -135,6 +135,11 @@ void Recorder::add_row() {
   history_.add(vitals_.now / 1'000'000, row);
 }
 
-Task<std::string> Recorder::tell_vitals(DocumentRequest) const { co_return vitals_json(vitals_); }
+Task<std::string> Recorder::tell_vitals(DocumentRequest) const {
+  DocumentRequest request{"trust"};
+  const Result<std::string> trust = co_await documents_.own(std::move(request));
+  if (!trust) co_return vitals_json(vitals_);
+  co_return vitals_json(vitals_, *trust);
+}
 
 }  // namespace ouro::api

@@ -121,7 +121,7 @@ Value member_of(const Json& object, const char* name) {
 
 }  // namespace
 
-std::string vitals_json(const Vitals& vitals) {
+std::string vitals_json(const Vitals& vitals, const std::string& trust) {
   const auto per_second = [&](Operation operation) {
     return short_number(vitals.speed[operation].per_second);
   };
@@ -149,6 +149,7 @@ std::string vitals_json(const Vitals& vitals) {
                         {"storage_problem", vitals.storage_problem},
                         {"faults", faults_entry(vitals)},
                         {"relayed", relayed_entry(vitals)},
+                        {"trust", Json::parse(trust, nullptr, false)},
                         {"storage_remedy", vitals.storage.writes.remedy},
                         {"loop_lag_us", short_number(vitals.loop_lag_us)},
                         {"row", std::move(row)}});

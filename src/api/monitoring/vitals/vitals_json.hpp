@@ -13,8 +13,8 @@
 namespace ouro::api {
 
 /// A node's entry in /v1/overview, but for what the asked node knows better; and "row": the values
-/// of series_names.
-std::string vitals_json(const Vitals& vitals);
+/// of series_names. `trust` is the node document of that name.
+std::string vitals_json(const Vitals& vitals, const std::string& trust = "{}");
 
 struct NamedHistory {
   std::string node;

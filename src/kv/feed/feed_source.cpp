@@ -54,8 +54,10 @@ Task<Activity> FeedSource::activity(ActivityOrder order, Instant deadline) {
     co_await look();
     told.last = activity_.last();
     // Of another run nothing is known here: the asker takes all arcs for changed.
-    if (order.run != parts_.run || closing_ || parts_.clock.now() >= deadline) co_return told;
+    if (order.run != parts_.run) co_return told;
+    // Also at the deadline: the asker continues after `last`, and would never hear of these arcs.
     if (told.last > order.after) break;
+    if (closing_ || parts_.clock.now() >= deadline) co_return told;
     co_await sleep_until(parts_.clock, std::min(deadline, look_again_));
   }
   const std::set<ring::Arc> arcs =

@@ -1,5 +1,6 @@
 #include "kv/feed/arc_activity.hpp"
 
+#include "kv/feed/feed_source.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
@@ -51,6 +52,18 @@ TEST_CASE("every write changes the hash of its arc") {
     CHECK(hashes->front().hash != before);
     before = hashes->front().hash;
   }
+}
+
+TEST_CASE("a change that is found at the deadline of a request is reported with its arc") {
+  Transfer t;
+  Clock& clock = t.a().world().loop(0).clock();
+  constexpr std::uint64_t run = 1;
+  const cluster::FixedMetadata metadata(t.view());
+  FeedSource source({t.a().db(), t.a().lane(), metadata, clock, source_a, run});
+  t.a().put(1, "value");
+  const Activity activity = t.a().run(source.activity({run, 0}, clock.now()));
+  REQUIRE(activity.last > 0);
+  CHECK(activity.arcs == std::vector<ring::Arc>{arc1.arc});
 }
 
 }  // namespace arc_activity_test

@@ -196,6 +196,16 @@ TEST_CASE("under saturation the priority decides the rate, within the limit") {
   CHECK(pace_under_saturation(BackgroundPriority::recovery, 64 * mebi) == 64 * mebi);
 }
 
+TEST_CASE("work that was charged at a lower limit delays nothing after the limit is raised") {
+  Pace pace({mebi, mebi});
+  const Instant start{};
+  pace.admit(start, 60 * mebi);
+  pace.limit({mebi, mebi});
+  CHECK(pace.admit(start, 1) == start + 60s);
+  pace.limit({mebi, 64 * mebi});
+  CHECK(pace.admit(start, 1) == start);
+}
+
 TEST_CASE("pieces get their turns one after the other at the rate that holds") {
   Pace pace({mebi, mebi});
   const Instant start{};

@@ -74,7 +74,7 @@ TEST_CASE("where the disks of all replicas are full a write is refused, and nobo
     s.pass(std::chrono::seconds(
         1));  // the last write that succeeded may still leave a hint for a full replica
     const std::uint64_t hints = s.hints();
-    const auto refused = s.put(at, "k", "v");
+    const auto refused = s.put(at, "k", value_of(10000));  // a shorter value may use the reserve
     REQUIRE_FALSE(refused);
     CHECK(refused.error().code == FailureCode::no_space);
     CHECK(s.hints() == hints);

@@ -7,7 +7,6 @@
 #include "tests/api/bench.hpp"
 #include "tests/api/bodies/heap_meter.hpp"
 #include "tests/api/bodies/hostile_bodies.hpp"
-#include "tests/support/must.hpp"
 
 #include <functional>
 #include <set>
@@ -164,7 +163,9 @@ TEST_CASE("an import of valid entries ends where a cluster's limits are exceeded
     CHECK(parse_access_import(text).error().code == "body_too_large");
   };
   CHECK(cost_of(parse, roles(route.body_max)).peak < 2 * route.body_max);
-  CHECK(must(parse_access_import(roles(mib))).roles.at("r50")->grants.size() == 256);
+  const auto imported = parse_access_import(roles(mib));
+  REQUIRE(imported.has_value());
+  CHECK(imported->roles.at("r50")->grants.size() == 256);
 }
 
 TEST_CASE("an import rejects what is not a list of entries") {

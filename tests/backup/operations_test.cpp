@@ -119,15 +119,19 @@ TEST_CASE("a fault at any step of a restore is repaired by repeating the command
   }
 }
 
-TEST_CASE("a key with many siblings is restored in parts, and no fault duplicates one") {
+TEST_CASE("many siblings are restored in parts below level 3, and no fault duplicates one") {
   const std::string letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMN";
   BackupRecord record{"crowded", {}};
   for (const char& letter : letters) record.values.push_back({"a/b", "", 0, {&letter, 1}});
-  for (const Fault fault : {Fault::crash, Fault::one_timeout}) {
+  for (const auto& [level, fault] : {std::pair(2U, Fault::crash),
+                                     {2U, Fault::one_timeout},
+                                     {3U, Fault::crash},
+                                     {3U, Fault::one_timeout}}) {
     bool reached = true;
     for (int step = 0; reached; ++step) {
       CAPTURE(step);
       BackupWorld world;
+      world.target.level = level;
       world.source.buckets.erase("large");
       append_record(world.source.buckets["small"].records[hash64(record.key)], record);
       REQUIRE(world.create().has_value());
@@ -136,7 +140,8 @@ TEST_CASE("a key with many siblings is restored in parts, and no fault duplicate
       world.heal();
       if (!finished) REQUIRE(world.restore(replacing()).has_value());
       REQUIRE(world.target.contents() == world.source.contents());
-      REQUIRE(world.target.values_per_write == record_part_values_max);
+      REQUIRE(world.target.values_per_write ==
+              (level < 3 ? record_part_values_max : letters.size()));
     }
   }
 }

@@ -31,7 +31,8 @@ void store(TransferHost& host, const Keys& keys) {
     const ring::Token token = hash64(keys.bucket + std::to_string(i / keys.per_token));
     batch.put(data_table, data_key({token, keys.bucket, 1, std::to_string(100'000 + i)}), record);
   }
-  REQUIRE(host.db().commit_sync(std::move(batch), engine::Durability::disk));
+  const auto stored = host.db().commit_sync(std::move(batch), engine::Durability::disk);
+  REQUIRE(stored);
   std::string start;
   do {
     Result<IndexPiece> piece = index_piece(host.db(), start, ScanLimits());

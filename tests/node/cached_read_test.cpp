@@ -28,7 +28,8 @@ TEST_CASE(
     HttpResponse response;
     Continuation rest = cluster.node(n1).http(0).start(request, response);
     REQUIRE(rest.valid() == !alone);
-    if (!alone) REQUIRE(sim::run(cluster.scheduler(), world.life(), std::move(rest), 10s));
+    const bool ended = alone || sim::run(cluster.scheduler(), world.life(), std::move(rest), 10s);
+    REQUIRE(ended);
     CHECK(response.body.view() == "v");
     CHECK(response.fields.find("Ouro-Replicas") == (alone ? "1/3" : "2/3"));
   }

@@ -224,11 +224,12 @@ TEST_CASE("the cache of JWTs is bounded, and keeps those that are in use") {
 TEST_CASE("a key set keeps its usable keys, and is an error if it has only others") {
   const std::string good = Signer('a').jwk(), zeros = url64(std::string(32, '\0'));
   const std::string modulus = url64(std::string(256, '\xff'));
+  const std::string off_curve =
+      R"({"kty":"EC","crv":"P-256","x":")" + zeros + R"(","y":")" + zeros + "\"}";
   for (const std::string& bad :
        {std::string(R"({"kty":"oct","k":"c2VjcmV0"})"), std::string("7"),
         R"({"use":"enc",)" + good.substr(1), R"({"alg":"RS256",)" + good.substr(1),
-        std::string(R"({"kty":"OKP","crv":"Ed25519"})"),
-        R"({"kty":"EC","crv":"P-256","x":")" + zeros + R"(","y":")" + zeros + "\"}",
+        std::string(R"({"kty":"OKP","crv":"Ed25519"})"), off_curve,
         R"({"kty":"RSA","e":"AQAB","n":")" + url64(std::string(128, '\xff')) + "\"}",
         R"({"kty":"RSA","e":"AQ","n":")" + modulus + "\"}"}) {
     CAPTURE(bad);

@@ -57,8 +57,7 @@ Checked<Coding> body_coding(const HttpHead& head) {
 Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, ByteHold& hold) {
   // Some clients label every request with a coding, or give their character set as one.
   const std::string_view label = trimmed(call.request.head.field("Content-Encoding"));
-  if (!body_is_value(route) &&
-      (call.request.body.empty() || same_ignoring_case(label, "utf-8")))
+  if (!body_is_value(route) && (call.request.body.empty() || same_ignoring_case(label, "utf-8")))
     co_return std::nullopt;
   const Checked<Coding> coding = body_coding(call.request.head);
   if (!coding) co_return coding.error();

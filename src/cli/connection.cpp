@@ -1,5 +1,6 @@
 #include "cli/connection.hpp"
 
+#include "cli/command_line.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cluster/state/rules.hpp"

@@ -138,9 +138,9 @@ Status PosixWritableFile::write(std::span<const std::string_view> parts) {
 
 // Every byte is then written twice, which pays only for a steady run of small syncs.
 void PosixWritableFile::zero_ahead() {
-  constexpr std::uint64_t small_sync_bytes = std::uint64_t{32} << 10;
+  constexpr std::uint64_t small_sync_bytes = std::uint64_t{256} << 10;
   constexpr unsigned small_syncs_min = 16;
-  constexpr std::uint64_t step_bytes = std::uint64_t{256} << 10;
+  constexpr std::uint64_t step_bytes = std::uint64_t{1} << 20;
   const bool small = size_ - std::exchange(synced_, size_) <= small_sync_bytes;
   small_syncs_ = small ? std::min(small_syncs_ + 1, small_syncs_min) : 0;
   if (small_syncs_ < small_syncs_min || zeroed_ >= size_ + small_sync_bytes) return;

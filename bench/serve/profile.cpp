@@ -48,13 +48,13 @@ struct Profiled {
 };
 constexpr unsigned scan_length = 50;
 constexpr std::array profiled{
-    Profiled{"GET, one node", 1, Action::read, 3000, 34'500},
-    Profiled{"PUT, one node", 1, Action::update, 2000, 80'000},
+    Profiled{"GET, one node", 1, Action::read, 3000, 26'800},
+    Profiled{"PUT, one node", 1, Action::update, 2000, 55'000},
     Profiled{"Scan of 50 keys, one node", 1, Action::scan, 400},
-    Profiled{"GET, three nodes", 3, Action::read, 3000, 80'000},
-    Profiled{"PUT, three nodes", 3, Action::update, 2000, 240'000},
-    Profiled{"One key of a batch, three nodes", 3, Action::update, 24, 180'000, 100},
-    Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 240'000, 1, "strong"}};
+    Profiled{"GET, three nodes", 3, Action::read, 3000, 54'000},
+    Profiled{"PUT, three nodes", 3, Action::update, 2000, 155'000},
+    Profiled{"One key of a batch, three nodes", 3, Action::update, 24, 128'000, 100},
+    Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 170'000, 1, "strong"}};
 
 /// The file that holds the SlowClock of one cluster.
 class SlowClockFile {

@@ -1,5 +1,6 @@
 hash_avx2 = static_library('hash_avx2', 'hash_avx2.cpp', include_directories: here, dependencies: xxhash,
-  cpp_args: host_machine.cpu_family() == 'x86_64' ? ['-mavx2'] : [], override_options: ['unity=off'])
+  cpp_args: host_machine.cpu_family() == 'x86_64' ? ['-mavx2'] : [], override_options: ['unity=off'],
+  build_by_default: false)
 
 base = declare_dependency(
   link_with: static_library('base',

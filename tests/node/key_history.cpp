@@ -50,6 +50,11 @@ class ReadVerifier {
   static bool is_rejected(const Write& write) {
     return std::ranges::all_of(write.attempts, [](auto& a) { return a.ack == Ack::rejected; });
   }
+  static bool is_retried_in_minority(const Write& write, Instant after) {
+    return std::ranges::any_of(write.attempts, [after](const Attempt& attempt) {
+      return attempt.ended > after && (attempt.ack == Ack::minority || attempt.ack == Ack::unknown);
+    });
+  }
   bool is_shown(const Write& write) const {
     return std::ranges::find(read_.values, write.value) != read_.values.end();
   }
@@ -117,6 +122,8 @@ class ReadVerifier {
     for (const Write& other : writes_) {
       if (&other == &write) continue;
       if (effective_until(other) > began) return nullptr;
+      // On the minority's side of a partition, neither has a record of the first attempt.
+      if (attempt == nullptr && is_retried_in_minority(other, began)) return nullptr;
       if (is_retried(other) && other.attempts.back().began > began) promise = retry_spares_later;
     }
     return promise;

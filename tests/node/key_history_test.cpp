@@ -78,6 +78,15 @@ TEST_CASE("a key's history lets no retry of an acknowledged write undo a later w
   CHECK(allows(writes(Ack::unknown), final_read({"a"})));
 }
 
+TEST_CASE("a key's history lets a retry undo a later write only if neither reached a majority") {
+  const auto writes = [](Ack later, Ack retry) {
+    return Writes{{"a", {during(1, 2), during(5, 6, retry)}}, {"b", {during(3, 4, later)}}};
+  };
+  CHECK(allows(writes(Ack::minority, Ack::minority), final_read({"a"})));
+  CHECK_FALSE(allows(writes(Ack::minority, Ack::majority), final_read({"a"})));
+  CHECK_FALSE(allows(writes(Ack::majority, Ack::minority), final_read({"a"})));
+}
+
 TEST_CASE("a key's history objects to the value of a rejected write") {
   CHECK_FALSE(allows({{"a", {during(1, 2, Ack::rejected)}}}, read_of({"a"}, Ack::minority)));
 }

@@ -1171,6 +1171,7 @@ paths:
       summary: Get Prometheus metrics
       responses:
         "200": { description: The Prometheus text exposition format., content: { text/plain: { schema: { type: string } }, application/openmetrics-text: { schema: { type: string } } } }
+        "503": { $ref: "#/components/responses/Problem" }
         4XX: { $ref: "#/components/responses/Problem" }
   /openapi.json:
     get:

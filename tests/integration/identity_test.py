@@ -273,6 +273,20 @@ class Certificates(IdentityTest):
         self.assertEqual(self.admin.ask("POST", "/v1/auth/import", exported).status, 200)
         self.assertEqual(self.user_of(files), 401)
 
+    def test_a_key_is_revoked_listed_and_reinstated_through_the_api(self):
+        self.start()
+        key = "b" * 64
+
+        def is_listed():
+            listed = self.admin.ask("GET", "/v1/auth/revocations")
+            self.assertEqual(listed.status, 200, listed)
+            return key.encode() in listed.body
+
+        self.assertLess(self.admin.ask("PUT", f"/v1/auth/revocations/{key}").status, 300)
+        wait_until(is_listed, SECONDS, "the key is listed")
+        self.assertLess(self.admin.ask("DELETE", f"/v1/auth/revocations/{key}").status, 300)
+        wait_until(lambda: not is_listed(), SECONDS, "the key is no longer listed")
+
     def test_a_revocation_that_would_do_nothing_is_an_error(self):
         self.start()
         node = self.security / "nodes/n1"

@@ -46,7 +46,7 @@ class CompilerCache(unittest.TestCase):
         for clone in first, second:
             with (clone / "base/check.cpp").open("a") as source:
                 source.write("const char* source_path() { return __FILE__; }\n")
-        self.assertGreater(self.misses(first), 0)
+        self.assertEqual(self.misses(first), 2)  # base, and its AVX2 hash
         self.assertEqual(self.misses(second), 0)
 
         # The dependency file comes from the cache too, and must name the second clone's sources.

@@ -1,6 +1,6 @@
 #include "kv/arc_figures.hpp"
 
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/reply.hpp"
 
 #include <optional>

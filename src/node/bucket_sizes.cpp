@@ -1,10 +1,10 @@
 #include "node/bucket_sizes.hpp"
 
 #include "api/monitoring/documents/bucket_size_json.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_size.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -67,7 +67,7 @@ class BucketSizeCache {
       return kv::estimate_bucket_size(db, *view, {key.first, self, now});
     };
     measuring_.insert(key);
-    auto measurement = kv::on_lane<kv::BucketSize>(from_.lane, std::move(work));
+    auto measurement = on_lane<kv::BucketSize>(from_.lane, std::move(work));
     const Result<kv::BucketSize> size = co_await std::move(measurement);
     measuring_.erase(key);
     sizes_.erase(key);

@@ -5,12 +5,12 @@
 #include "api/monitoring/documents/hints_json.hpp"
 #include "api/monitoring/documents/requests_json.hpp"
 #include "cluster/connectivity.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "node/bucket_sizes.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -294,7 +294,7 @@ Task<std::string> Shard::tell_used_buckets(std::string cursor) const {
   auto look = [&db = parts_.db, view, cursor] {
     return kv::buckets_here(db, *view, api::used_buckets_page_size + 1, cursor);
   };
-  auto looking = kv::on_lane<std::vector<std::string>>(parts_.list_lane, std::move(look));
+  auto looking = on_lane<std::vector<std::string>>(parts_.list_lane, std::move(look));
   const Result<std::vector<std::string>> names = co_await std::move(looking);
   if (!names) co_return std::string("{}");  // the disk fails, and says so elsewhere
   co_return api::used_buckets_json(*names);

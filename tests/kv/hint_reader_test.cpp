@@ -45,7 +45,7 @@ struct Kept {
   void keep_damaged(const Hint& hint) { put(hint, SharedBytes(std::string("damaged"))); }
 
   KeptObject read() {
-    const Result<KeptObject> kept = t.a().run(reader.of_key({away}, key_of(0), Patience()));
+    const Result<KeptObject> kept = t.a().run(reader.of_key({away}, key_of(0), Deadline()));
     REQUIRE(kept);
     return *kept;
   }
@@ -142,8 +142,8 @@ TEST_CASE("nobody waits for hints longer than he has patience") {
   k.keep(k.hint(n1, 1));
   k.t.a().machine().lane_timing() = {1h, 1h};
   Clock& clock = k.t.a().world().loop(0).clock();
-  const Patience patience{&clock, clock.now() + 200ms};
-  const auto read = k.t.a().begin(k.reader.of_key({away}, key_of(0), patience));
+  const Deadline until{&clock, clock.now() + 200ms};
+  const auto read = k.t.a().begin(k.reader.of_key({away}, key_of(0), until));
   k.t.scheduler.run_for(201ms);
   REQUIRE(read->has_value());
   REQUIRE_FALSE(**read);

@@ -48,7 +48,7 @@ struct SlowShelf {
   }
   std::uint64_t hints() { return shelf.tallies().at(away).hints; }
   std::size_t read() {
-    const Result<KeptObject> kept = t.a().run(reader.of_key({away}, key_of(0), Patience()));
+    const Result<KeptObject> kept = t.a().run(reader.of_key({away}, key_of(0), Deadline()));
     REQUIRE(kept);
     return kept->object.live.size();
   }

@@ -25,10 +25,10 @@ TEST_CASE("a slow disk reads nothing for those who have stopped waiting") {
   t.a().machine().lane_timing() = {a_read, a_read};
 
   Clock& clock = t.a().world().loop(0).clock();
-  const Patience patience{&clock, clock.now() + time};
+  const Deadline until{&clock, clock.now() + time};
   std::vector<Reading> begun;
   for (unsigned key = 0; key < readers; ++key)
-    begun.push_back(t.a().begin(t.a().reader().read(arc1, key_of(key), patience)));
+    begun.push_back(t.a().begin(t.a().reader().read(arc1, key_of(key), until)));
   t.scheduler.run_for(2s);
   const auto code_is = [](ErrorCode code) {
     return [code](const Reading& read) {
@@ -43,7 +43,7 @@ TEST_CASE("a slow disk reads nothing for those who have stopped waiting") {
   CHECK(well <= time / a_read + 1);
 
   // Whoever comes afterwards is served at once.
-  const Patience again{&clock, clock.now() + time};
+  const Deadline again{&clock, clock.now() + time};
   CHECK(t.a().run(t.a().reader().read(arc1, key_of(0), again)));
 }
 
@@ -54,8 +54,8 @@ TEST_CASE("a disk that stands still holds nobody longer than he waits") {
   t.a().machine().disk().set_cache_misses(1000);
   t.a().machine().lane_timing() = {1h, 1h};
   Clock& clock = t.a().world().loop(0).clock();
-  const Patience patience{&clock, clock.now() + 200ms};
-  const Reading read = t.a().begin(t.a().reader().read(arc1, key_of(0), patience));
+  const Deadline until{&clock, clock.now() + 200ms};
+  const Reading read = t.a().begin(t.a().reader().read(arc1, key_of(0), until));
   t.scheduler.run_for(201ms);
   REQUIRE(read->has_value());
   REQUIRE_FALSE(**read);

@@ -47,7 +47,6 @@ suites += {'kv': [
     'merge_history_test.cpp',
     'merge_test.cpp',
     'merge_traces_test.cpp',
-    'on_lane_test.cpp',
     'old_owners_test.cpp',
     'pace_test.cpp',
     'parting_test.cpp',

@@ -5,7 +5,6 @@
 #include "kv/backup/bucket_names.hpp"
 #include "kv/backup/range_walk.hpp"
 #include "kv/flow/epochs.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/scan/lister.hpp"
@@ -13,6 +12,7 @@
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <array>
@@ -334,7 +334,7 @@ Task<Result<BucketReply>> BackupPath::buckets_of(NodeId node, BucketQuery query,
   auto work = [&db = parts_.db, view = parts_.with.metadata.view(), query] {
     return local_buckets(db, *view, query);
   };
-  const Patience until{&parts_.with.loop.clock(), deadline};
+  const Deadline until{&parts_.with.loop.clock(), deadline};
   auto reading = on_lane<BucketReply>(parts_.lane, line_, until, std::move(work));
   co_return co_await std::move(reading);
 }

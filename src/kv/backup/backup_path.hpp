@@ -4,10 +4,10 @@
 #include "base/lane.hpp"
 #include "engine/db.hpp"
 #include "kv/backup/backup_source.hpp"
-#include "kv/flow/patience.hpp"
 #include "kv/flow/turns.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/scan/page_source.hpp"
+#include "runtime/deadline.hpp"
 
 #include <cstdint>
 #include <optional>

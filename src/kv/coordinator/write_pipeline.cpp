@@ -471,9 +471,8 @@ Task<void> WritePipeline::renew(WritePtr write) {
   const Outcome<WriteDemands> demands = settle_terms(write->order.w, write->order.terms,
                                                      *placed.bucket, placed.replicas.writes.size());
   if (!demands || placed.data_key != write->placed.data_key) co_return write->finish(changed);
-  const Patience patience{&with_.loop.clock(), write->deadline};
-  const Result<LocalObject> held =
-      co_await with_.reader.read(placed.arc, placed.data_key, patience);
+  const Deadline until{&with_.loop.clock(), write->deadline};
+  const Result<LocalObject> held = co_await with_.reader.read(placed.arc, placed.data_key, until);
   if (!held || write->phase == writing::Phase::done) co_return write->finish(changed);
   // Once the arc was given away, nothing here tells what became of the write.
   if (!held->seen.contains(write->local.dot)) co_return write->finish(changed);

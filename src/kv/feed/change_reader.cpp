@@ -3,7 +3,6 @@
 #include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/feed/prefix_index.hpp"
-#include "kv/flow/when_all.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/arc_reader.hpp"
@@ -11,6 +10,7 @@
 #include "kv/scan/resume_position.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,9 +1,9 @@
 #include "kv/feed/client_feed.hpp"
 
-#include "kv/flow/when_all.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -2,8 +2,8 @@
 
 #include "kv/feed/change_log.hpp"
 #include "kv/flow/epochs.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/scan/replica_check.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,11 +1,11 @@
 #include "kv/hints/hint_reader.hpp"
 
 #include "base/coding.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -91,12 +91,12 @@ bool HintReader::keeps_for(NodeId target) const {
 }
 
 Task<Result<KeptObject>> HintReader::of_key(std::vector<NodeId> targets, std::string data_key,
-                                            Patience patience) {
+                                            Deadline deadline) {
   if (kept_.load() == 0) co_return KeptObject();
   auto work = [this, targets = std::move(targets), data_key = std::move(data_key)] {
     return find(targets, data_key);
   };
-  auto finding = on_lane<KeptObject>(reads_, line_, patience, std::move(work));
+  auto finding = on_lane<KeptObject>(reads_, line_, deadline, std::move(work));
   co_return co_await std::move(finding);
 }
 

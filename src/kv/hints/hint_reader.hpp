@@ -5,10 +5,10 @@
 #include "base/result.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/flow/patience.hpp"
 #include "kv/hints/hint_wire.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/object.hpp"
+#include "runtime/deadline.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>
@@ -50,9 +50,9 @@ class HintReader {
  public:
   HintReader(engine::Db& db, Lane& reads, Lane& bulk) : db_(db), reads_(reads), bulk_(bulk) {}
 
-  /// Of the hints kept for any of `targets`. Error timeout as soon as patience is over.
+  /// Of the hints kept for any of `targets`. Error timeout as soon as the deadline passes.
   Task<Result<KeptObject>> of_key(std::vector<NodeId> targets, std::string data_key,
-                                  Patience patience);
+                                  Deadline deadline);
 
   /// The next rows of a target from `start` on, up to about `bytes`; none: there are no more. The
   /// view tells the arcs.

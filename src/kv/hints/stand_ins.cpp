@@ -62,9 +62,9 @@ Task<Result<KeptObject>> kept_for_replicas(HintCollaborators with, ArcId arc, st
   std::vector<NodeId> targets(replicas.writes.begin(), replicas.writes.end());
   for (const NodeId node : replicas.joint)
     if (std::ranges::find(targets, node) == targets.end()) targets.push_back(node);
-  const Patience patience{&with.loop.clock(), deadline};
+  const Deadline until{&with.loop.clock(), deadline};
   Task<Result<KeptObject>> reading =
-      with.hints.reader().of_key(std::move(targets), data_key, patience);
+      with.hints.reader().of_key(std::move(targets), data_key, until);
   Result<KeptObject> kept = co_await std::move(reading);
   const std::shared_ptr<const cluster::View> now = with.metadata.view();
   if (now->ring().arc_count() != arc.arc_count())

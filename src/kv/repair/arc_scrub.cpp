@@ -1,9 +1,9 @@
 #include "kv/repair/arc_scrub.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>

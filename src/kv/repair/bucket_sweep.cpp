@@ -2,11 +2,11 @@
 
 #include "base/coding.hpp"
 #include "kv/flow/committed.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
 // An owner's part in the closing of boots that ended (rule R14).
 #include "base/hash.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/boot_closer.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,5 @@
 #include "kv/repair/former_keys.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
@@ -9,6 +8,7 @@
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -97,7 +97,7 @@ Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
 Task<Status> FormerKeys::move_key(const Key& key) {
   const Collaborators& with = parts_.with;
   co_await with.governor.admit(Governor::item_cost);
-  const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Patience());
+  const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Deadline());
   if (!local) co_return local.error();
   const cluster::Conflicts conflicts = key.present.view->defaults().conflicts;
   const TimeSpan time = with.clocks.span();

@@ -1,14 +1,14 @@
 #include "kv/repair/key_verifier.hpp"
 
 #include "kv/flow/committed.hpp"
-#include "kv/flow/on_lane.hpp"
-#include "kv/flow/when_all.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>

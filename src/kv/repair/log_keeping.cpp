@@ -1,9 +1,9 @@
 // How anti-entropy keeps the dot log small.
 #include "kv/flow/committed.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/dot_log.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
 // What does anti-entropy know of a single key?
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/dot_log.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <utility>
 

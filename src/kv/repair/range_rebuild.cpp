@@ -2,10 +2,10 @@
 
 #include "base/coding.hpp"
 #include "kv/flow/committed.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <limits>

@@ -100,8 +100,8 @@ Task<Status> ArcGate::load_key(ArcId arc, HeldKey key, Instant deadline) {
   const Status cached = load_now(arc, key);
   if (cached || cached.error().code != ErrorCode::would_block) co_return cached;
   const std::uint64_t drops = state_.arcs[arc].drops;
-  const Patience patience{&parts_.clock, deadline};
-  Result<LocalObject> local = co_await parts_.reader.read(arc, key->first, patience);
+  const Deadline until{&parts_.clock, deadline};
+  Result<LocalObject> local = co_await parts_.reader.read(arc, key->first, until);
   if (!local) co_return local.error();
   if (state_.arcs[key->second.arc].drops != drops)
     co_return Error{ErrorCode::busy, "the key's arc was removed from this node during the request"};

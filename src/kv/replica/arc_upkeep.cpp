@@ -1,9 +1,9 @@
 #include "kv/replica/arc_upkeep.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>

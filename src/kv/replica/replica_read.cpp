@@ -44,8 +44,8 @@ std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
 
 Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
                                        WallTime as_of, Instant deadline) {
-  const Patience patience{&with.loop.clock(), deadline};
-  Result<LocalObject> local = co_await with.reader.read(arc, data_key, patience);
+  const Deadline until{&with.loop.clock(), deadline};
+  Result<LocalObject> local = co_await with.reader.read(arc, data_key, until);
   if (!local && local.error().code == ErrorCode::busy)
     with.statistics.refusals[Refusal::reads].add();
   if (!local) co_return local;

@@ -5,13 +5,13 @@
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/flow/patience.hpp"
 #include "kv/scan/name_page.hpp"
 #include "kv/scan/page.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/scan/replica_check.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/deadline.hpp"
 #include "runtime/message.hpp"
 #include "runtime/task.hpp"
 
@@ -58,7 +58,7 @@ class PageSource {
 
   Task<Result<Page>> read_kept(std::shared_ptr<const PageOrder> order, Instant deadline);
   Task<void> give_way(std::size_t visited, Instant deadline);
-  Patience patience(Instant deadline) const { return {&parts_.clock, deadline}; }
+  Deadline until(Instant deadline) const { return {&parts_.clock, deadline}; }
   Status check(const NameOrder& order);
   Status check(const cluster::View& view, const AskedArcs& asked) const;
 

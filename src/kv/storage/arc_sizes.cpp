@@ -3,11 +3,11 @@
 #include "base/coding.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/strict_reader.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,8 +1,8 @@
 #include "kv/storage/halving.hpp"
 
 #include "kv/flow/committed.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,8 +1,8 @@
 #include "kv/storage/local_reader.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/model/passed.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <array>
 #include <span>
@@ -11,13 +11,13 @@
 
 namespace ouro::kv {
 
-Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Patience patience) {
+Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Deadline deadline) {
   Result<LocalObject> answer = read_now(arc, data_key, ReadMode::cached);
   if (answer || answer.error().code != ErrorCode::would_block) co_return answer;
   auto work = [this, arc, data_key = std::move(data_key)] {
     return read_now(arc, data_key, ReadMode::blocking);
   };
-  auto reading = on_lane<LocalObject>(lane_, line_, patience, std::move(work));
+  auto reading = on_lane<LocalObject>(lane_, line_, deadline, std::move(work));
   co_return co_await std::move(reading);
 }
 

@@ -4,11 +4,11 @@
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "kv/flow/patience.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/rebuild_gate.hpp"
+#include "runtime/deadline.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>
@@ -32,9 +32,9 @@ class LocalReader {
  public:
   LocalReader(engine::Db& db, Lane& lane) : db_(db), lane_(lane) {}
 
-  /// Error busy when too many reads wait for the disk; timeout as soon as patience is over;
+  /// Error busy when too many reads wait for the disk; timeout as soon as the deadline passes;
   /// stale_epoch when the arc was cut in two; corruption and io as the engine tells them.
-  Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Patience patience = {});
+  Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Deadline deadline = {});
   /// What memory and page cache tell at once; error would_block if they cannot.
   Result<LocalObject> read_cached(ArcId arc, const std::string& data_key) {
     return read_now(arc, data_key, ReadMode::cached);

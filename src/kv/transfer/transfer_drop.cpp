@@ -1,8 +1,8 @@
 // How everything that a node has of an arc is removed.
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include "kv/transfer/transfer_receiver.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/tables.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "kv/transfer/transfer_source.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/wire/wire.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -1,10 +1,10 @@
 #include "node/strong/strong_supervisor.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
 #include "node/strong/startup_wait.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "strong/host/host_context.hpp"
 
@@ -137,7 +137,7 @@ Task<Status> StrongSupervisor::step() {
 
 Task<Status> StrongSupervisor::save(DiskTrust trust) {
   auto work = [&meta = *parts_.storage.meta, trust] { return write_disk_trust(meta, trust); };
-  auto saving = kv::on_lane<void>(*parts_.storage.plan_lane, std::move(work));
+  auto saving = on_lane<void>(*parts_.storage.plan_lane, std::move(work));
   const Status saved = co_await std::move(saving);
   if (saved) trust_ = trust;
   co_return saved;
@@ -186,7 +186,7 @@ Task<Status> StrongSupervisor::open_database() {
     engine::maintenance(data).lend_memory(lent);
     return database.open(files, options);
   };
-  auto opening = kv::on_lane<void>(database_.upkeep_lane(), std::move(work));
+  auto opening = on_lane<void>(database_.upkeep_lane(), std::move(work));
   const Status opened = co_await std::move(opening);
   if (!opened || closing_) co_return opened;
   reclaimer_.emplace(SpaceReclaimer::Parts{*database_.db(), *parts_.storage.upkeep_lane, loop,
@@ -202,7 +202,7 @@ Task<Status> StrongSupervisor::attach() {
   auto work = [&files = *parts_.storage.files, directory = directory_] {
     return kv::hash_of_lost(files, directory);
   };
-  auto hashing = kv::on_lane<std::uint64_t>(database_.upkeep_lane(), std::move(work));
+  auto hashing = on_lane<std::uint64_t>(database_.upkeep_lane(), std::move(work));
   const Result<std::uint64_t> repairs = co_await std::move(hashing);
   if (!repairs) co_return repairs.error();
   if (*repairs != 0 && *repairs != trust_.repairs) {
@@ -233,7 +233,7 @@ Task<Status> StrongSupervisor::repair_files() {
   const engine::DamagedFile& file = health.damaged.front();
   if (!damage_ || damage_->file != file.number) {
     auto assess = [&maintenance, number = file.number] { return maintenance.assess(number); };
-    auto assessing = kv::on_lane<engine::Damage>(database_.upkeep_lane(), assess);
+    auto assessing = on_lane<engine::Damage>(database_.upkeep_lane(), assess);
     Result<engine::Damage> damage = co_await std::move(assessing);
     if (!damage && damage.error().code == ErrorCode::not_found) co_return Status();
     if (!damage) co_return damage.error();
@@ -246,7 +246,7 @@ Task<Status> StrongSupervisor::repair_files() {
   auto replace = [&maintenance, damage = *damage_] {
     return maintenance.quarantine(damage, false);
   };
-  auto replacing = kv::on_lane<void>(database_.upkeep_lane(), std::move(replace));
+  auto replacing = on_lane<void>(database_.upkeep_lane(), std::move(replace));
   const Status replaced = co_await std::move(replacing);
   if (replaced)
     spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,
@@ -268,7 +268,7 @@ Task<Status> StrongSupervisor::quiesce() {
     const auto written = data.commit_sync(std::move(batch), engine::Durability::memory);
     return written ? Status() : Status(written.error());
   };
-  auto draining = kv::on_lane<void>(*parts_.storage.list_lane, work);
+  auto draining = on_lane<void>(*parts_.storage.list_lane, work);
   co_return co_await std::move(draining);
 }
 

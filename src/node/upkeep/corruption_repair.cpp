@@ -3,9 +3,9 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/identity.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
@@ -86,7 +86,7 @@ Task<Status> CorruptionRepair::renew_claim() {
   auto work = [&db = parts_.node.db, instance = instance_] {
     return cluster::write_claim(db, kv::clocks_table, instance);
   };
-  return kv::on_lane<void>(parts_.lane, work);
+  return on_lane<void>(parts_.lane, work);
 }
 
 Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
@@ -94,7 +94,7 @@ Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
     auto work = [&db = parts_.node.db, number = file.number] {
       return engine::maintenance(db).assess(number);
     };
-    auto assessing = kv::on_lane<engine::Damage>(parts_.lane, work);
+    auto assessing = on_lane<engine::Damage>(parts_.lane, work);
     Result<engine::Damage> damage = co_await std::move(assessing);
     if (!damage && damage.error().code == ErrorCode::not_found) co_return Status();
     if (!damage) co_return damage.error();

@@ -1,9 +1,9 @@
 #include "node/upkeep/disk_monitor.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "node/control.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <chrono>
 #include <utility>
@@ -56,7 +56,7 @@ Task<void> DiskMonitor::close() {
   co_await nursery_.close();
   if (has_disk_error(worst_write_health(parts_.storage))) co_return;
   auto work = [&disk = *parts_.storage.disk, path = marker_] { return disk.remove(path); };
-  auto removing = kv::on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
+  auto removing = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
   // A marker that stays only keeps the next run from exiting for a while.
   static_cast<void>(co_await std::move(removing));
 }
@@ -77,7 +77,7 @@ Task<void> DiskMonitor::record_run() {
       if (const auto file = disk.create(path); !file) return file.error();
       return disk.sync_directory(directory_of(path));
     };
-    auto creating = kv::on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
+    auto creating = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
     const Status created = co_await std::move(creating);
     recorded_ = created.has_value();
     if (!recorded_ && !closing_)

@@ -1,8 +1,8 @@
 #include "node/upkeep/encryption_manager.hpp"
 
-#include "kv/flow/on_lane.hpp"
 #include "node/upkeep/key_rotation.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -84,7 +84,7 @@ Task<Status> EncryptionManager::reload_keys() {
     return replace_keyring(files, directory, *std::move(keys));
   };
   ++requests_;
-  auto loading = kv::on_lane<void>(*storage_.key_lane, work);
+  auto loading = on_lane<void>(*storage_.key_lane, work);
   const Status loaded = co_await std::move(loading);
   const std::string before = status_.active_key;
   status_.key_error = loaded ? std::string() : loaded.error().message;
@@ -134,7 +134,7 @@ Task<Result<std::vector<NodeFile>>> EncryptionManager::scan() {
   auto work = [&disk = *storage_.disk, directory = directory_] {
     return list_node_files(disk, directory);
   };
-  auto listing = kv::on_lane<std::vector<NodeFile>>(*storage_.scrub_lane, work);
+  auto listing = on_lane<std::vector<NodeFile>>(*storage_.scrub_lane, work);
   Result<std::vector<NodeFile>> files = co_await std::move(listing);
   status_.scan_error = files ? std::string() : files.error().message;
   if (!files) co_return files;
@@ -161,7 +161,7 @@ Task<Status> EncryptionManager::rewrite_all() {
       auto work = [&disk = *storage_.disk, directory = directory_] {
         return sync_node_directories(disk, directory);
       };
-      auto syncing = kv::on_lane<void>(*storage_.upkeep_lane, work);
+      auto syncing = on_lane<void>(*storage_.upkeep_lane, work);
       co_return co_await std::move(syncing);
     }
     if (outdated->size() < fewest) {
@@ -190,7 +190,7 @@ Task<Status> EncryptionManager::rewrite_each(std::vector<NodeFile> files) {
     auto work = [&encrypted = *storage_.encrypted, db, file = each.file] {
       return rewrite_stored_file(encrypted, *db, file);
     };
-    auto rewriting = kv::on_lane<void>(*storage_.upkeep_lane, work);
+    auto rewriting = on_lane<void>(*storage_.upkeep_lane, work);
     const Status rewritten = co_await std::move(rewriting);
     if (!rewritten) outcome = rewritten;
     if (loop_.clock().now() - scanned < scan_interval()) continue;

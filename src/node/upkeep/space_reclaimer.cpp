@@ -1,9 +1,9 @@
 #include "node/upkeep/space_reclaimer.hpp"
 
 #include "engine/maintenance.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "kv/repair/bucket_sweep.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -60,7 +60,7 @@ Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
   auto read = [&db = parts_.db, has_buckets = parts_.has_buckets] {
     return has_buckets ? kv::swept_up_to(db) : Result<std::uint64_t>(0u);
   };
-  auto reading = kv::on_lane<std::uint64_t>(parts_.lane, read);
+  auto reading = on_lane<std::uint64_t>(parts_.lane, read);
   const Result<std::uint64_t> swept = co_await std::move(reading);
   engine::Maintenance& maintenance = engine::maintenance(parts_.db);
   const engine::WriteState writes = maintenance.health().writes;
@@ -84,7 +84,7 @@ Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
 Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& progress) {
   if (pass.flush) {
     auto flush = [&db = parts_.db] { return db.flush_sync(); };
-    auto flushing = kv::on_lane<void>(parts_.lane, flush);
+    auto flushing = on_lane<void>(parts_.lane, flush);
     const Status flushed = co_await std::move(flushing);
     if (!flushed) progress.error = flushed.error().message;
   }
@@ -97,7 +97,7 @@ Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& pro
     const engine::ReclaimOptions options{pass.garbage_permille, pass.garbage_bytes,
                                          parts_.loop.random().next()};
     auto work = [&maintenance, file, options] { return maintenance.reclaim(file, options); };
-    auto reclaiming = kv::on_lane<engine::Reclaimed>(parts_.lane, work);
+    auto reclaiming = on_lane<engine::Reclaimed>(parts_.lane, work);
     const Result<engine::Reclaimed> reclaimed = co_await std::move(reclaiming);
     ++progress.files_done;
     if (!reclaimed) {

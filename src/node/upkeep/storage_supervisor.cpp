@@ -1,8 +1,8 @@
 #include "node/upkeep/storage_supervisor.hpp"
 
 #include "engine/maintenance.hpp"
-#include "kv/flow/on_lane.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/reply.hpp"
 
 #include <spdlog/spdlog.h>
@@ -152,7 +152,7 @@ Task<void> StorageSupervisor::run() {
          {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
       if (db == nullptr) continue;
       auto work = [db] { return engine::maintenance(*db).resume(); };
-      auto resuming = kv::on_lane<void>(*storage_.scrub_lane, work);
+      auto resuming = on_lane<void>(*storage_.scrub_lane, work);
       static_cast<void>(co_await std::move(resuming));  // health() has the cause
     }
     publish();

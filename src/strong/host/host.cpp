@@ -3,7 +3,7 @@
 #include "base/check.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/leader_term.hpp"
@@ -174,7 +174,7 @@ void Host::look_at_disk() {
 Task<void> Host::measure_free_space() {
   unmeasured_bytes_ = 0;
   auto work = [&data = *context_.storage.data] { return engine::maintenance(data).resume(); };
-  auto measuring = kv::on_lane<void>(*context_.storage.upkeep_lane, work);
+  auto measuring = on_lane<void>(*context_.storage.upkeep_lane, work);
   static_cast<void>(co_await std::move(measuring));  // health() has the cause
   measuring_space_ = false;
 }

@@ -1,7 +1,7 @@
 #include "strong/host/replica_set.hpp"
 
 #include "base/hash.hpp"
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <fmt/format.h>
 
@@ -161,7 +161,7 @@ Task<bool> ReplicaSet::reconcile() {
 
 Task<Status> ReplicaSet::survey_disk() {
   auto work = [&db = host_.db()] { return stored_replicas(db); };
-  auto listing = kv::on_lane<std::set<ShardId>>(*host_.storage.upkeep_lane, std::move(work));
+  auto listing = on_lane<std::set<ShardId>>(*host_.storage.upkeep_lane, std::move(work));
   const Result<std::set<ShardId>> ids = co_await std::move(listing);
   if (!ids) co_return ids.error();
   for (const ShardId id : *ids)
@@ -192,7 +192,7 @@ Task<Status> ReplicaSet::open(ShardId id) {
   order.evicted = evicted_.erase(id) > 0;
   stored_.insert(id);
   auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
-  auto opening = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
+  auto opening = on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
   Result<StoredReplica> stored = co_await std::move(opening);
   if (order.damaged && is_reset(stored)) damaged_.erase(id);
   if (!stored) co_return stored.error();
@@ -210,7 +210,7 @@ Task<Status> ReplicaSet::remove(ShardId id) {
     const ReplicaOrder order{
         .id = id, .damaged = true, .nonce = host_.parts.loop.random().next() | 1};
     auto reset = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
-    auto resetting = kv::on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(reset));
+    auto resetting = on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(reset));
     const Result<StoredReplica> stored = co_await std::move(resetting);
     if (!is_reset(stored)) co_return stored.error();
     damaged_.erase(id);
@@ -218,7 +218,7 @@ Task<Status> ReplicaSet::remove(ShardId id) {
   auto work = [&db = host_.db(), id, epoch = view_->epoch()] {
     return delete_replica(db, id, epoch);
   };
-  auto deleting = kv::on_lane<bool>(*host_.storage.upkeep_lane, std::move(work));
+  auto deleting = on_lane<bool>(*host_.storage.upkeep_lane, std::move(work));
   const Result<bool> deleted = co_await std::move(deleting);
   if (!deleted) co_return deleted.error();
   if (*deleted) stored_.erase(id);

@@ -1,6 +1,6 @@
 #include "strong/host/shard_sizes.hpp"
 
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 #include "strong/host/shard_rows.hpp"
 
 #include <utility>
@@ -28,7 +28,7 @@ Task<void> measure_shard(HostContext& host, std::shared_ptr<Replica> replica) {
       };
       return read_row_chunk(*rows, nullptr, next, measured_chunk_bytes, visit);
     };
-    auto reading = kv::on_lane<RowChunk>(host.parts.read_lane, std::move(read));
+    auto reading = on_lane<RowChunk>(host.parts.read_lane, std::move(read));
     Result<RowChunk> chunk = co_await std::move(reading);
     if (!chunk) co_return;  // the engine reports damage by itself
     bytes += chunk->command.size() - 1;

@@ -2,7 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 #include "strong/host/replica.hpp"
 #include "strong/host/shard_rows.hpp"
 
@@ -66,7 +66,7 @@ class SnapshotSender {
       if (!row) return row.error();
       return decode_applied_state(*row ? (*row)->view() : std::string_view());
     };
-    auto reading_state = kv::on_lane<AppliedState>(host_.parts.read_lane, std::move(read_state));
+    auto reading_state = on_lane<AppliedState>(host_.parts.read_lane, std::move(read_state));
     Result<AppliedState> state = co_await std::move(reading_state);
     if (!state) co_return state.error();
     state_ = std::move(*state);
@@ -76,7 +76,7 @@ class SnapshotSender {
       auto read = [rows, snapshot, next, bytes = chunk_bytes_] {
         return read_row_chunk(*rows, snapshot.get(), next, bytes);
       };
-      auto reading = kv::on_lane<RowChunk>(host_.parts.read_lane, std::move(read));
+      auto reading = on_lane<RowChunk>(host_.parts.read_lane, std::move(read));
       Result<RowChunk> chunk = co_await std::move(reading);
       if (!chunk) co_return chunk.error();
       next = std::move(chunk->next);
@@ -92,7 +92,7 @@ class SnapshotSender {
     auto read = [&db = host_.db(), id = chunk_.id, from = state_.index + 1,
                  to = replica_.visible().index,
                  bytes = chunk_bytes_] { return read_log(db, id, from, to, bytes); };
-    auto reading = kv::on_lane<std::vector<raft::Entry>>(host_.parts.read_lane, std::move(read));
+    auto reading = on_lane<std::vector<raft::Entry>>(host_.parts.read_lane, std::move(read));
     const Result<std::vector<raft::Entry>> entries = co_await std::move(reading);
     if (!entries) co_return entries.error();
     const std::string head = empty_rows_command();

@@ -1,8 +1,8 @@
-#include "kv/flow/patience.hpp"
+#include "runtime/deadline.hpp"
 
-namespace ouro::kv {
+namespace ouro {
 
-bool Patience::over() const { return clock != nullptr && clock->now() >= deadline; }
+bool Deadline::expired() const { return clock != nullptr && clock->now() >= at; }
 
 std::shared_ptr<void> Line::take_place() {
   if (taken_->fetch_add(1) < places)
@@ -11,4 +11,4 @@ std::shared_ptr<void> Line::take_place() {
   return nullptr;
 }
 
-}  // namespace ouro::kv
+}  // namespace ouro

@@ -6,10 +6,10 @@
 
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro {
 
 /// Completes when all `tasks` have, so they may refer to the caller's locals. Unlike a Nursery, it
 /// also starts them while the node is shutting down. `clock` is that of the calling loop.
 Task<void> when_all(Clock& clock, std::vector<Task<void>> tasks);
 
-}  // namespace ouro::kv
+}  // namespace ouro

@@ -3,7 +3,7 @@
 
 #include "base/lane.hpp"
 #include "base/result.hpp"
-#include "kv/flow/patience.hpp"
+#include "runtime/deadline.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -12,7 +12,7 @@
 #include <optional>
 #include <utility>
 
-namespace ouro::kv {
+namespace ouro {
 
 /// Calls `work()`, which answers a Result<T>, on `lane`. What it refers to must live until it has
 /// run: it is destroyed unrun, with the waiting coroutine, when the lane is.
@@ -32,21 +32,21 @@ inline Error disk_too_late() {
 /// begun, else a slow disk would soon do nothing but what comes too late. What has begun goes on
 /// without its caller: `work` may refer only to what outlives the lane.
 template <class T, class Work>
-Task<Result<T>> on_lane(Lane& lane, Line& line, Patience patience, Work work) {
-  if (patience.over()) co_return disk_too_late();
+Task<Result<T>> on_lane(Lane& lane, Line& line, Deadline deadline, Work work) {
+  if (deadline.expired()) co_return disk_too_late();
   std::shared_ptr<void> place = line.take_place();
   if (!place)
     co_return Error{ErrorCode::busy,
                     "too many requests are waiting for this node's disk: try again later"};
-  auto in_time = [patience, place = std::move(place), work = std::move(work)]() -> Result<T> {
-    if (patience.over()) return disk_too_late();
+  auto in_time = [deadline, place = std::move(place), work = std::move(work)]() -> Result<T> {
+    if (deadline.expired()) return disk_too_late();
     return work();
   };
-  if (patience.clock == nullptr) {
+  if (deadline.clock == nullptr) {
     Task<Result<T>> waiting = on_lane<T>(lane, std::move(in_time));
     co_return co_await std::move(waiting);
   }
-  auto told = std::make_shared<Inbox<Result<T>>>(*patience.clock);
+  auto told = std::make_shared<Inbox<Result<T>>>(*deadline.clock);
   const asio::any_io_executor executor = co_await asio::this_coro::executor;
   lane.post([told, executor, in_time = std::move(in_time)]() mutable {
     // The inbox is let go of on its own loop.
@@ -54,9 +54,9 @@ Task<Result<T>> on_lane(Lane& lane, Line& line, Patience patience, Work work) {
       told->send(std::move(result));
     });
   });
-  std::optional<Result<T>> result = co_await told->next(patience.deadline);
+  std::optional<Result<T>> result = co_await told->next(deadline.at);
   if (!result) co_return disk_too_late();
   co_return std::move(*result);
 }
 
-}  // namespace ouro::kv
+}  // namespace ouro

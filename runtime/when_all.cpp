@@ -1,4 +1,4 @@
-#include "kv/flow/when_all.hpp"
+#include "runtime/when_all.hpp"
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
@@ -8,7 +8,7 @@
 #include <memory>
 #include <utility>
 
-namespace ouro::kv {
+namespace ouro {
 
 Task<void> when_all(Clock& clock, std::vector<Task<void>> tasks) {
   if (tasks.empty()) co_return;
@@ -27,4 +27,4 @@ Task<void> when_all(Clock& clock, std::vector<Task<void>> tasks) {
   while (join->running > 0) co_await join->timer->wait_until(Instant::max());
 }
 
-}  // namespace ouro::kv
+}  // namespace ouro

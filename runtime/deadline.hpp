@@ -7,14 +7,14 @@
 #include <cstddef>
 #include <memory>
 
-namespace ouro::kv {
+namespace ouro {
 
 /// Until when somebody waits for an answer; for ever where there is no clock.
-struct Patience {
+struct Deadline {
   Clock* clock = nullptr;  ///< Of the loop that waits. Its now() is asked on any thread.
-  Instant deadline{};
+  Instant at{};
 
-  bool over() const;
+  bool expired() const;
 };
 
 /// Bounds what waits for a lane. Safe to use from every thread.
@@ -30,4 +30,4 @@ class Line {
   std::shared_ptr<std::atomic<std::size_t>> taken_ = std::make_shared<std::atomic<std::size_t>>(0);
 };
 
-}  // namespace ouro::kv
+}  // namespace ouro

@@ -1,4 +1,4 @@
-#include "kv/flow/on_lane.hpp"
+#include "runtime/on_lane.hpp"
 
 #include "sim/clock.hpp"
 #include "sim/lane.hpp"
@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-namespace ouro::kv::on_lane_test {
+namespace ouro::on_lane_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -19,9 +19,9 @@ using Answer = std::shared_ptr<const std::optional<Result<int>>>;
 /// A lane that stands still until the test lets it go on, and who waits for it.
 struct Waiting {
   Answer ask(Duration time) {
-    const Patience patience{&clock, clock.now() + time};
+    const Deadline until{&clock, clock.now() + time};
     auto work = [this] { return Result<int>(++begun); };
-    return sim::start(scheduler, sim::outside, on_lane<int>(lane, line, patience, work));
+    return sim::start(scheduler, sim::outside, on_lane<int>(lane, line, until, work));
   }
   void pass(Duration time) { scheduler.run_for(time); }
 
@@ -79,4 +79,4 @@ TEST_CASE("a lane's line is as long as what waits in it, whoever has gone meanwh
 }
 
 }  // namespace
-}  // namespace ouro::kv::on_lane_test
+}  // namespace ouro::on_lane_test

@@ -96,8 +96,7 @@ subdir('sim')
 subdir('web')
 subdir('src')
 
-ouro = executable('ouro', 'src/cli/main.cpp', 'src/cli/heap.cpp', dependencies: [allocator, cli, fmt],
-  cpp_args: allocator.found() ? '-DOURO_TCMALLOC' : [], install: true)
+ouro = executable('ouro', 'src/cli/main.cpp', dependencies: [allocator, cli, fmt], install: true)
 # Manual pages and completion are made of the tree of commands; a test holds this list against it.
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default

@@ -13,6 +13,7 @@ net_units = {
     'os/secret_file.cpp',
     'os/signals.cpp',
     'os/system_random.cpp',
+    'os/this_process.cpp',
     'os/thread_lane.cpp',
     'peer/frame_reader.cpp',
     'peer/host_addresses.cpp',

@@ -48,9 +48,11 @@ DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
 LAYERS["src/backup"] = Layer(("base", "runtime", "net", "src/client"),
                              RESULT + ("fmt/", "nlohmann/", "openssl/", "zstd.h", "expat.h"))
+LAYERS["src/server"] = Layer(CORE + ("net",) + DATABASE + ("src/client", "src/node"),
+                             ("toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
 LAYERS["src/cli"] = Layer(
-    CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node"),
-    ("CLI/", "toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
+    CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node", "src/server"),
+    ("CLI/", "nlohmann/", "fmt/") + ASIO)
 
 
 def in_order(*folders):
@@ -110,7 +112,7 @@ REAL_WORLD = re.compile(
     r"boost/asio/(ip|local|posix|ssl)/|boost/asio/(.*timer|.*thread_pool|signal_set|io_context|.*file)\.hpp"
     r"|(thread|future|filesystem|fstream|iostream|unistd\.h|fcntl\.h|signal\.h|spawn\.h|pthread\.h"
     r"|sys/.*|netinet/.*|arpa/.*|netdb\.h)$")
-REAL = ("net", "src/cli", "src/client", "src/backup", "examples")
+REAL = ("net", "src/server", "src/cli", "src/client", "src/backup", "examples")
 # Memory is not the outside world: no run depends on it.
 MEMORY = ("base/pages.cpp", "sys/mman.h")
 # Each costs seconds in every file that includes it.

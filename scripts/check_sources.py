@@ -29,27 +29,28 @@ SPREAD_CLASSES = {
 
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 
+PROGRAM = ("src/server", "src/cli")
 # What reaches the real world: (what it looks like in code, who may do it, what to do instead).
 # An entry of "who" is a folder or a file.
 FORBIDDEN = [
     (re.compile(r"\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now\b"),
-     ("net", "src/cli", "src/client", "tests/net", "tests/integration", "bench",
-      "tests/cli/span_export_test.cpp", "src/backup/store/s3_store.cpp"),
+     ("net", *PROGRAM, "src/client", "tests/net", "tests/integration", "bench",
+      "tests/server/span_export_test.cpp", "src/backup/store/s3_store.cpp"),
      "ask the injected Clock"),
     (re.compile(r"\bstd\s*::\s*(random_device|mt19937(_64)?|\w+_distribution)\b|\bs?rand\s*\("),
      ("net", "bench"), "use the injected Random"),
     (re.compile(r"\bstd\s*::\s*(j?thread|async)\b"),
-     ("net", "tests", "bench", "src/cli", "src/backup/operations/parallel.cpp", "src/client/sdk"),
+     ("net", "tests", "bench", *PROGRAM, "src/backup/operations/parallel.cpp", "src/client/sdk"),
      "post a job to an injected Lane"),
     (re.compile(r"\bsleep_(for|until)\s*\(\s*std|\bthis_thread\s*::\s*sleep|(?<![\w.>:])(u|nano)?sleep\s*\("),
-     ("net", "src/cli", "bench", "tests/cli/span_export_test.cpp", "src/client/sdk/transport.cpp"),
+     ("net", *PROGRAM, "bench", "tests/server/span_export_test.cpp", "src/client/sdk/transport.cpp"),
      "wait through the injected Clock's Timer"),
     (re.compile(r"(?<![\w>:])::\s*(open|openat|socket|fopen|connect|accept|fsync|rename|unlink)\s*\("),
-     ("net", "src/cli", "src/client", "tests/net", "tests/client", "tests/integration", "bench"),
+     ("net", *PROGRAM, "src/client", "tests/net", "tests/client", "tests/integration", "bench"),
      "use the injected FileSystem or Peers"),
-    (re.compile(r"\bgetenv\s*\("), ("src/cli", "tests", "bench"), "take it as configuration"),
+    (re.compile(r"\bgetenv\s*\("), ("net/os/this_process.cpp", "tests", "bench"), "take it as configuration"),
     (re.compile(r"\bsteady_timer\b|\bsystem_timer\b|\bio_context\b|\bthread_pool\b"),
-     ("net", "src/cli", "src/client", "tests", "bench", "runtime/asio_impl.cpp"),
+     ("net", *PROGRAM, "src/client", "tests", "bench", "runtime/asio_impl.cpp"),
      "it would start threads or use the real clock"),
     (re.compile(r"\basio\s*::\s*detached\b"), ("net", "sim", "tests"),
      "spawn in a Nursery: detached swallows exceptions"),

@@ -1,6 +1,6 @@
 #include "cli/arguments.hpp"
 
-#include "cli/suggest.hpp"
+#include "base/suggest.hpp"
 
 #include <algorithm>
 #include <array>

@@ -12,8 +12,8 @@
 #include "cli/commands/serve_flags.hpp"
 #include "cli/commands/strong_commands.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/process.hpp"
 #include "cli/terminal_text.hpp"
+#include "net/os/this_process.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -30,7 +30,7 @@ const std::string shown_in_every_help = "Print this help and exit";
 /// One command: its parser, its values, and what they make once it was chosen.
 struct Parser {
   CLI::App app{"Ouro, a peer-to-peer key-value store.", "ouro"};
-  ServeCommand serve;
+  server::ServeCommand serve;
   DemoCommand demo;
   DemoControlCommand control;
   KeyCommand key;
@@ -458,7 +458,7 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
 }  // namespace
 
 std::string node_by_default() {
-  const std::string named = environment("OURO_NODE");
+  const std::string named = net::environment("OURO_NODE");
   return named.empty() ? std::string(default_node_url) : named;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cli/connection.hpp"
+#include "server/serve.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -16,12 +17,6 @@
 #include <vector>
 
 namespace ouro::cli {
-
-struct ServeCommand {
-  std::optional<std::string> config;
-  /// What flags say, by the names of the settings (cli/settings.hpp), as the environment would.
-  std::map<std::string, std::string, std::less<>> settings;
-};
 
 struct DemoCommand {
   std::optional<unsigned> nodes;
@@ -162,9 +157,9 @@ struct Usage {
   std::string text;
 };
 
-using Command =
-    std::variant<Usage, ServeCommand, DemoCommand, DemoControlCommand, KeyCommand, RingCommand,
-                 ClusterCommand, RecoverCommand, EngineCommand, VersionCommand, OtherCommand>;
+using Command = std::variant<Usage, server::ServeCommand, DemoCommand, DemoControlCommand,
+                             KeyCommand, RingCommand, ClusterCommand, RecoverCommand, EngineCommand,
+                             VersionCommand, OtherCommand>;
 
 constexpr std::string_view default_node_url = "http://127.0.0.1:7070";
 

@@ -1,10 +1,10 @@
 #include "cli/connection.hpp"
 
 #include "cli/command_line.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
+#include "net/os/this_process.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -19,7 +19,7 @@ Error bad_connection_flag(std::string message) {
 }
 
 std::string flag_or_variable(const std::string& flag, const char* variable) {
-  return flag.empty() ? environment(variable) : flag;
+  return flag.empty() ? net::environment(variable) : flag;
 }
 
 /// The token in `text`, which `origin` names in errors.
@@ -72,7 +72,7 @@ class FollowedToken {
 
 /// --token-file, then OURO_TOKEN, then OURO_TOKEN_FILE.
 Status load_token(const ConnectionFlags& flags, Connection& connection) {
-  const std::string variable = flags.token_file.empty() ? environment("OURO_TOKEN") : "";
+  const std::string variable = flags.token_file.empty() ? net::environment("OURO_TOKEN") : "";
   if (variable.empty())
     connection.token_file = flag_or_variable(flags.token_file, "OURO_TOKEN_FILE");
   const std::string& path = connection.token_file;
@@ -112,7 +112,7 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   if (const Status token = load_token(flags, connection); !token) return token.error();
 
   const bool by_default =
-      !flags.node_given && nodes == default_node_url && environment("OURO_NODE").empty();
+      !flags.node_given && nodes == default_node_url && net::environment("OURO_NODE").empty();
   const bool has_tls_files = !credentials.ca_file.empty() || !credentials.cert_file.empty();
   const auto uses_tls = [&](std::string_view host) {
     return has_tls_files || (!credentials.token.empty() && !cluster::is_loopback(host));

@@ -7,11 +7,11 @@
 #include "cli/commands/ring_commands.hpp"
 #include "cli/demo/demo.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/heap.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
-#include "cli/serve.hpp"
+#include "net/os/this_process.hpp"
 #include "runtime/frame.hpp"
+#include "server/serve.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -29,9 +29,11 @@ int run(const Usage& usage) {
   return usage.exit_code;
 }
 
-int run(const ServeCommand& command) {
-  use_huge_pages_for_heap();
-  return run_serve(command);
+int run(const server::ServeCommand& command) {
+  const Result<server::Config> config = server::read_config(command);
+  if (config) return server::run_node(command, *config);
+  say_error(config.error().message, "");
+  return failed;
 }
 
 int run(const DemoCommand& command) { return run_demo(command); }
@@ -74,6 +76,6 @@ int run_command(const Command& command) try {
 int main(int count, char** words) {
   constexpr int standard_output = 1;
   ouro::cli::want_colours(ouro::cli::is_terminal(standard_output) &&
-                          ouro::cli::environment("NO_COLOR").empty());
+                          ouro::net::environment("NO_COLOR").empty());
   return ouro::cli::run_command(ouro::cli::parse_command_line({words + 1, words + count}));
 }

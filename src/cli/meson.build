@@ -1,37 +1,14 @@
 subdir('interchange')
 
 cli_units = {
-  'cli_server': files(
-    'access_config.cpp',
+  'cli_core': files(
     'arguments.cpp',
-    'async_output.cpp',
-    'cluster_log.cpp',
     'command_line.cpp',
-    'config.cpp',
     'connection.cpp',
-    'data_directory.cpp',
-    'identity_config.cpp',
-    'log.cpp',
-    'master_keys.cpp',
-    'otlp_json.cpp',
     'process.cpp',
-    'process_budget.cpp',
-    'process_faults.cpp',
-    'reload.cpp',
     'report.cpp',
-    'secret_command.cpp',
-    'serve.cpp',
-    'serve_config.cpp',
-    'service_manager.cpp',
-    'settings.cpp',
-    'span_export.cpp',
-    'startup_server.cpp',
-    'suggest.cpp',
     'tar.cpp',
     'terminal_text.cpp',
-    'tls/security_directory.cpp',
-    'tls/tls_service.cpp',
-    'tls/tls_settings.cpp',
     # Apart from their folder, where a file-local name clashes.
     'commands/buckets.cpp',
     'commands/cluster_commands.cpp',
@@ -105,7 +82,7 @@ cli_units = {
 cli_libraries = []
 foreach name, sources : cli_units
   cli_libraries += static_library(name, sources,
-    dependencies: [node, backup, client, net, import_formats, json, cli11, toml, fmt, spdlog],
+    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt],
     override_options: light_optimization + no_unity.get(name, []))
 endforeach
-cli = declare_dependency(link_with: cli_libraries, dependencies: [node, backup, client, net, import_formats])
+cli = declare_dependency(link_with: cli_libraries, dependencies: [server, backup, client, net, import_formats])

@@ -3,14 +3,10 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
-#include <cstdio>
-#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -24,22 +20,6 @@ constexpr int exec_failed = 127;
 
 Error system_error(const std::string& what) {
   return Error{ErrorCode::io, what + ": " + std::strerror(errno)};
-}
-
-/// Does not rely on the file's size, which is 0 for pipes and the files of /proc.
-Result<std::string> read_to_end(int descriptor, const std::string& name, std::size_t size_max) {
-  std::string bytes;
-  std::array<char, 65536> part;
-  for (;;) {
-    const ssize_t count = ::read(descriptor, part.data(), part.size());
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return system_error("cannot read " + name);
-    if (count == 0) return bytes;
-    bytes.append(part.data(), static_cast<std::size_t>(count));
-    if (bytes.size() > size_max)
-      return Error{ErrorCode::invalid_argument,
-                   name + " has more than " + std::to_string(size_max) + " bytes"};
-  }
 }
 
 sigset_t watched_signals() {
@@ -134,11 +114,6 @@ std::vector<std::string> arguments_of(Pid pid) {
 
 Pid own_pid() { return getpid(); }
 
-void end_process(int exit_code) {
-  std::fflush(nullptr);
-  std::_Exit(exit_code);
-}
-
 std::string absolute_path(const std::string& path) {
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);
@@ -147,31 +122,7 @@ std::string absolute_path(const std::string& path) {
 
 std::string invoked_as() { return program_invocation_name; }
 
-void keep_files_private() { umask(077); }
-
 bool is_terminal(int descriptor) { return isatty(descriptor) == 1; }
-
-std::string environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value != nullptr ? value : "";
-}
-
-Result<std::string> read_standard_input(std::size_t size_max) {
-  return read_to_end(STDIN_FILENO, "standard input", size_max);
-}
-
-Result<std::string> read_user_file(const std::string& path) {
-  constexpr std::size_t size_max = std::size_t{64} << 20;
-  if (path == "/dev/stdin") return read_standard_input(size_max);  // a socket cannot be reopened
-  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) {
-    const ErrorCode code = errno == ENOENT ? ErrorCode::not_found : ErrorCode::io;
-    return Error{code, system_error("open " + path).message};
-  }
-  Result<std::string> bytes = read_to_end(file, path, size_max);
-  close(file);
-  return bytes;
-}
 
 void pause_for(std::chrono::milliseconds time) { std::this_thread::sleep_for(time); }
 

@@ -50,21 +50,11 @@ bool notify(Pid pid);  ///< SIGUSR1
 std::vector<std::string> arguments_of(Pid pid);
 
 Pid own_pid();
-/// Ends this process at once, without destructors; what was printed still leaves.
-[[noreturn]] void end_process(int exit_code);
 std::string absolute_path(const std::string& path);
 /// What was typed to run this program, such as "build/ouro": for commands that people may copy.
 std::string invoked_as();
-/// Others get no access to what this process makes from now on.
-void keep_files_private();
 inline constexpr int standard_input = 0;
 bool is_terminal(int descriptor);
-/// The environment variable's value, or "".
-std::string environment(const char* name);
-/// All of standard input, or Error invalid_argument if it has more than `size_max` bytes.
-Result<std::string> read_standard_input(std::size_t size_max);
-/// Reads a file that the user named. It may be a link, a pipe or a device, of up to 64 MiB.
-Result<std::string> read_user_file(const std::string& path);
 void pause_for(std::chrono::milliseconds time);
 
 }  // namespace ouro::cli

@@ -1,12 +1,14 @@
 #include "cli/command_line.hpp"
 
-#include "cli/suggest.hpp"
+#include "base/suggest.hpp"
+#include "server/settings.hpp"
 #include "tests/support/catch.hpp"
 
 #include <array>
 
 namespace command_line_test {
 
+using namespace ouro;
 using namespace ouro::cli;
 
 namespace {
@@ -34,19 +36,35 @@ bool has(const std::string& text, const std::string& part) {
 }  // namespace
 
 TEST_CASE("serve needs no flags") {
-  const auto serve = must_be<ServeCommand>({"serve"});
+  const auto serve = must_be<server::ServeCommand>({"serve"});
   CHECK(!serve.config);
   CHECK(serve.settings.empty());
 }
 
 TEST_CASE("serve takes settings from flags, beside a file or without one") {
-  const auto serve = must_be<ServeCommand>(
+  const auto serve = must_be<server::ServeCommand>(
       {"serve", "--config", "x", "--http-port", "8080", "--zone", "a", "--read-only"});
   CHECK(serve.config == "x");
   CHECK(serve.settings.at("http_port") == "8080");
   CHECK(serve.settings.at("zone") == "a");
   CHECK(serve.settings.at("read_only") == "true");
   CHECK(has(mistake({"serve", "--http-port", "0"}), "--http-port"));
+}
+
+TEST_CASE("every setting has a flag, which says what it may be") {
+  for (const server::Setting& setting : server::settings()) {
+    const std::string flag = server::flag_name(setting);
+    CAPTURE(flag);
+    std::vector<std::string> line{"serve", flag};
+    if (setting.kind != server::Setting::Kind::truth) line.push_back("?");
+    const Command command = parse_command_line(line);
+    if (const auto* const serve = std::get_if<server::ServeCommand>(&command)) {
+      CHECK(serve->settings.contains(setting.name));
+    } else {
+      CHECK((setting.kind == server::Setting::Kind::number || !setting.words.empty()));
+      CHECK(std::get<Usage>(command).text.find(flag) != std::string::npos);
+    }
+  }
 }
 
 TEST_CASE("demo runs, and its words play with it") {
@@ -162,8 +180,9 @@ TEST_CASE("only a near word is suggested") {
 }
 
 TEST_CASE("serve takes members to join") {
-  const auto serve = must_be<ServeCommand>({"serve", "--join", "a:1", "--join", "b:2", "--weight",
-                                            "4", "--advertise", "db1", "--name", "n9"});
+  const auto serve =
+      must_be<server::ServeCommand>({"serve", "--join", "a:1", "--join", "b:2", "--weight", "4",
+                                     "--advertise", "db1", "--name", "n9"});
   CHECK(serve.settings.at("join") == "a:1,b:2");
   CHECK(serve.settings.at("weight") == "4");
   CHECK(serve.settings.at("advertise") == "db1");

@@ -39,13 +39,13 @@ TEST_CASE("a kept demo stays the same cluster") {
   DemoCommand command;
   command.nodes = 4;
   const cluster::Settings first = must_plan(command, std::nullopt);
-  const std::string kept = render_cluster(first);
-  CHECK(render_cluster(must_plan(DemoCommand(), kept)) == kept);
-  CHECK(render_cluster(must_plan(command, kept)) == kept);
+  const std::string kept = server::render_cluster(first);
+  CHECK(server::render_cluster(must_plan(DemoCommand(), kept)) == kept);
+  CHECK(server::render_cluster(must_plan(command, kept)) == kept);
 }
 
 TEST_CASE("a kept demo may listen elsewhere, but not have other nodes") {
-  const std::string kept = render_cluster(must_plan(DemoCommand(), std::nullopt));
+  const std::string kept = server::render_cluster(must_plan(DemoCommand(), std::nullopt));
   DemoCommand moved;
   moved.http_port = 9000;
   const cluster::Settings settings = must_plan(moved, kept);
@@ -66,8 +66,9 @@ TEST_CASE("ports that overlap or do not exist are refused") {
 
 TEST_CASE("a node's configuration is read back as its own") {
   const cluster::Settings settings = must_plan(DemoCommand(), std::nullopt);
-  const Config config = config_of(settings, settings.nodes[1], "/demo");
-  const Result<Config> read = parse_config(render_config(config), "ouro.toml");
+  const server::Config config = config_of(settings, settings.nodes[1], "/demo");
+  const Result<server::Config> read =
+      server::parse_config(server::render_config(config), "ouro.toml");
   REQUIRE(read.has_value());
   CHECK(read->self == "n2");
   CHECK(read->data_dir == "/demo/n2/data");

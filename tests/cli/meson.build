@@ -1,9 +1,7 @@
 suites += {'cli': [
   files(
-    'async_output_test.cpp',
     'cluster_report_test.cpp',
     'command_line_test.cpp',
-    'config_test.cpp',
     'interchange_test.cpp',
     'demo_load_test.cpp',
     'demo_plan_test.cpp',
@@ -11,13 +9,5 @@ suites += {'cli': [
     'key_commands_test.cpp',
     'log_lines_test.cpp',
     'manual_test.cpp',
-    'process_budget_test.cpp',
     'recover_report_test.cpp',
-    'reload_test.cpp',
-    'repeated_failure_test.cpp',
-    'settings_test.cpp',
-    'span_export_test.cpp',
-    'traces_test.cpp',
-    'tls_settings_test.cpp',
-    'secret_command_test.cpp',
   ), [cli, json]]}

@@ -90,7 +90,7 @@ class Told(unittest.TestCase):
         told = []
         for path in [ROOT / "README.md", ROOT / "CHANGELOG.md", *ROOT.glob("docs/**/*.md")]:
             told += [(path.name, line) for line in in_documents(path.read_text())]
-        for path in ROOT.glob("src/cli/**/*.cpp"):
+        for path in [*ROOT.glob("src/cli/**/*.cpp"), *ROOT.glob("src/server/**/*.cpp")]:
             told += [(path.name, line) for line in in_sources(path.read_text())]
         advice = (ROOT / "src/api/monitoring/overview/advice.cpp").read_text()
         told += [("advice.cpp", line) for line in re.findall(r'"ouro (.*?)"', advice)]

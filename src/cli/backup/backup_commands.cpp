@@ -6,11 +6,11 @@
 #include "cli/backup/last_backup.hpp"
 #include "cli/backup/process_environment.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "kv/model/placed.hpp"
+#include "server/master_keys.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -39,8 +39,8 @@ struct BackupArguments {
 
 Result<std::shared_ptr<const Keyring>> load_backup_keys(const std::string& file) {
   if (file.empty()) return std::shared_ptr<const Keyring>();
-  disable_core_dumps();
-  auto keys = load_master_keys({file});
+  server::disable_core_dumps();
+  auto keys = server::load_master_keys({file});
   if (!keys) return Error{ErrorCode::invalid_argument, keys.error().message};
   return keys;
 }

@@ -3,9 +3,9 @@
 #include "backup/store/directory_name.hpp"
 #include "backup/store/directory_store.hpp"
 #include "backup/store/s3_store.hpp"
-#include "cli/process.hpp"
-#include "cli/secret_command.hpp"
 #include "net/os/secret_file.hpp"
+#include "net/os/this_process.hpp"
+#include "server/secret_command.hpp"
 
 #include <chrono>
 #include <filesystem>
@@ -16,7 +16,7 @@ namespace {
 
 class ProcessAwsSystem final : public backup::AwsSystem {
  public:
-  std::string variable(const char* name) const override { return environment(name); }
+  std::string variable(const char* name) const override { return net::environment(name); }
 
   Result<std::string> read_file(const std::string& path, const char* what) const override {
     return net::read_credential_file(path, what);
@@ -28,7 +28,8 @@ class ProcessAwsSystem final : public backup::AwsSystem {
 
   Result<std::string> run(const std::string& command) const override {
     // The timeout is less than the time after which a lock with the default TTL lapses.
-    return run_secret_command(command, std::chrono::seconds(30), 64 << 10, "credential_process");
+    return server::run_secret_command(command, std::chrono::seconds(30), 64 << 10,
+                                      "credential_process");
   }
 
   Result<net::HttpClientResponse> fetch(const net::HttpClientRequest& request) const override {

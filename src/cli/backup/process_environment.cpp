@@ -4,6 +4,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "net/os/this_process.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -118,7 +119,7 @@ void ProcessEnvironment::run(backup::DestinationLock& lock,
     if (signals.wait(std::chrono::milliseconds(20)) == Signal::stop) {
       const bool again = interrupted_.exchange(true);
       if (asking_) lock.release();
-      if (again || asking_) end_process(failed);
+      if (again || asking_) net::end_process(failed);
       notify("stopping; interrupt again to exit at once");
     }
     static_cast<void>(lock.keep());  // the operation's next step reports a lapse

@@ -7,11 +7,11 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
-#include "cli/tls/security_directory.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/secret_file.hpp"
 #include "runtime/url.hpp"
 #include "security/token.hpp"
+#include "server/tls/security_directory.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -264,7 +264,7 @@ int run_token_revoke(const AccessArguments& arguments) {
 
 int run_token_generate(const AccessArguments& arguments) {
   Status status = check_new_token_file(arguments.file);
-  if (status) status = write_admin_token(arguments.file);
+  if (status) status = server::write_admin_token(arguments.file);
   if (!status) return token_file_failure(status, "");
   say("wrote " + arguments.file + "; it becomes valid when a node reads " + arguments.file +
       ".digest as admin_token_file");

@@ -3,9 +3,9 @@
 #include "cli/commands/serve_flags.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
-#include "cli/serve.hpp"
-#include "cli/settings.hpp"
 #include "runtime/url.hpp"
+#include "server/serve.hpp"
+#include "server/settings.hpp"
 
 #include <fmt/format.h>
 
@@ -13,30 +13,30 @@ namespace ouro::cli {
 namespace {
 
 struct ConfigArguments {
-  ServeCommand serve;
+  server::ServeCommand serve;
   std::string file;
   bool origin = false, json = false;
 };
 
 int show(const ConfigArguments& arguments) {
-  const Result<Config> config = read_config(arguments.serve);
+  const Result<server::Config> config = server::read_config(arguments.serve);
   if (!config) {
     say_error(config.error().message, "ouro config sample lists the valid settings");
     return failed;
   }
   if (arguments.json) {
-    print_text(fmt::format("{}\n", settings_json(*config)));
+    print_text(fmt::format("{}\n", server::settings_json(*config)));
     return done;
   }
   std::vector<std::vector<std::string>> rows{{"SETTING", "VALUE"}};
   if (arguments.origin) rows.front().emplace_back("SOURCE");
-  for (const Setting& setting : settings()) {
-    const std::string value = displayed(setting, setting.show(*config));
+  for (const server::Setting& setting : server::settings()) {
+    const std::string value = server::displayed(setting, setting.show(*config));
     rows.push_back({std::string(setting.name), value.empty() ? "-" : value});
     const auto origin = config->origins.find(setting.name);
     if (arguments.origin)
       rows.back().emplace_back(
-          name(origin != config->origins.end() ? origin->second : Origin::standard));
+          name(origin != config->origins.end() ? origin->second : server::Origin::standard));
   }
   print_text(aligned(rows));
   return done;
@@ -44,7 +44,7 @@ int show(const ConfigArguments& arguments) {
 
 int check_file(ConfigArguments arguments) {
   arguments.serve.config = arguments.file;
-  const Result<Config> config = read_config(arguments.serve);
+  const Result<server::Config> config = server::read_config(arguments.serve);
   if (!config) {
     say_error(config.error().message, "ouro config sample lists the valid settings");
     return failed;
@@ -126,12 +126,12 @@ void add_config(CLI::App& app, Chosen& chosen) {
   CLI::App& sample =
       add_command(group, "sample", "Print a commented sample configuration file", "");
   on_chosen(sample, chosen, [] {
-    print_text(sample_file());
+    print_text(server::sample_file());
     return done;
   });
   CLI::App& table = add_command(group, "table", "Print the settings as a Markdown table", "");
   on_chosen(table, chosen, [] {
-    print_text(settings_table());
+    print_text(server::settings_table());
     return done;
   });
 }

@@ -12,6 +12,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "net/os/this_process.hpp"
 
 #include <fmt/format.h>
 #include <stdlib.h>
@@ -51,11 +52,11 @@ class Draft {
     const bool written =
         ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size());
     ::close(file);
-    std::string editor = environment("VISUAL");
-    if (editor.empty()) editor = environment("EDITOR");
+    std::string editor = net::environment("VISUAL");
+    if (editor.empty()) editor = net::environment("EDITOR");
     if (editor.empty()) editor = "vi";
     if (!written || std::system((editor + " " + path_).c_str()) != 0) return std::nullopt;
-    Result<std::string> result = read_user_file(path_);
+    Result<std::string> result = net::read_user_file(path_);
     if (!result) return std::nullopt;
     if (!text.ends_with('\n') && result->ends_with('\n')) result->pop_back();
     return *std::move(result);

@@ -4,7 +4,6 @@
 #include "base/shell_words.hpp"
 #include "cli/commands/engine_report.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "engine/encryption/encrypted_file_system.hpp"
@@ -12,6 +11,7 @@
 #include "engine/offline/inspect.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/system_random.hpp"
+#include "server/master_keys.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -42,7 +42,8 @@ const char* word_of(EngineCommand::What what) {
 
 std::string command_line(const EngineCommand& command, const char* word,
                          const std::string& directory, const std::vector<std::string>& flags = {}) {
-  std::vector<std::string> options = master_key_flags({command.key_file, command.key_command});
+  std::vector<std::string> options =
+      server::master_key_flags({command.key_file, command.key_command});
   options.insert(options.end(), flags.begin(), flags.end());
   return shell_command(with_operands({invoked_as(), "engine", word}, {directory}, options));
 }
@@ -53,8 +54,8 @@ int run_engine_command(const EngineCommand& command) {
   net::PosixFileSystem disk;
   EngineCommand plain = command;
   while (plain.directory.size() > 1 && plain.directory.ends_with('/')) plain.directory.pop_back();
-  const auto keys =
-      load_master_keys(MasterKeySource{plain.key_file, plain.key_command}.or_from_environment());
+  const auto keys = server::load_master_keys(
+      server::MasterKeySource{plain.key_file, plain.key_command}.or_from_environment());
   const Status unlocked =
       keys ? engine::check_master_keys(disk, plain.directory, **keys) : Status(keys.error());
   if (!unlocked) {

@@ -10,6 +10,7 @@
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
 #include "kv/request.hpp"
+#include "net/os/this_process.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -47,9 +48,9 @@ client::Options options_of(const KeyCommand& command) {
 }
 
 Result<std::string> read_value(const std::string& typed) {
-  if (typed == "-") return read_standard_input(kv::value_size_max);
+  if (typed == "-") return net::read_standard_input(kv::value_size_max);
   if (!typed.starts_with('@')) return typed;
-  return read_user_file(typed.substr(1));
+  return net::read_user_file(typed.substr(1));
 }
 
 Result<client::Answer> perform(const KeyCommand& command, client::Client& client) {

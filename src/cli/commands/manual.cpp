@@ -1,7 +1,7 @@
 #include "cli/commands/manual.hpp"
 
 #include "api/http/version.hpp"
-#include "cli/settings.hpp"
+#include "server/settings.hpp"
 
 #include <fmt/format.h>
 
@@ -146,7 +146,7 @@ ManualPage page_of(const CommandDoc& command) {
 }
 
 ManualPage settings_page() {
-  const Config standard;
+  const server::Config standard;
   std::string text =
       heading("ouro.toml", 5) +
       ".SH NAME\nouro.toml \\- configuration file of an Ouro node\n.SH DESCRIPTION\nRead by "
@@ -154,7 +154,7 @@ ManualPage settings_page() {
       "override both: \\fBhttp_port\\fR is \\fBOURO_HTTP_PORT\\fR in the environment and "
       "\\fB\\-\\-http\\-port\\fR on the command line. \\fBouro config sample\\fR prints a file "
       "with all settings, \\fBouro config check\\fR validates a file.\n.SH SETTINGS\n";
-  for (const Setting& setting : settings()) {
+  for (const server::Setting& setting : server::settings()) {
     const std::string value = setting.show(standard);
     text += fmt::format(".TP\n\\fB{}\\fR\n{}{}{}\n", roff(setting.name), roff(setting.help),
                         value.empty() ? "" : " Default: " + roff(value) + ".",

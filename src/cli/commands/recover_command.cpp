@@ -2,9 +2,7 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
-#include "cli/data_directory.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/master_keys.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "net/disk/posix_file_system.hpp"
@@ -12,6 +10,8 @@
 #include "net/os/thread_lane.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/key_rotation.hpp"
+#include "server/data_directory.hpp"
+#include "server/master_keys.hpp"
 
 #include <fmt/format.h>
 
@@ -43,18 +43,18 @@ struct Meta {
   net::ThreadLane lane{"meta", net::LaneClass::foreground};
   std::unique_ptr<engine::Db> db;
 
-  Status open(const std::string& directory, const MasterKeySource& source) {
+  Status open(const std::string& directory, const server::MasterKeySource& source) {
     if (!disk.exists(directory + "/meta"))
       return Error{
           ErrorCode::not_found,
           directory +
               " is not a node's data directory: pass the path that the node uses as --data-dir"};
-    const auto keys = load_master_keys(source.or_from_environment());
+    const auto keys = server::load_master_keys(source.or_from_environment());
     if (!keys) return Error{ErrorCode::denied, keys.error().message};
     if (Status checked = node::check_node_keys(disk, directory, **keys); !checked) return checked;
     net::SystemRandom random;
     files.emplace(disk, *keys, random);
-    if (const auto made = restrict_data_directory(directory); !made) return made.error();
+    if (const auto made = server::restrict_data_directory(directory); !made) return made.error();
     auto opened = node::open_meta(*files, directory, 0, lane, lane);
     if (!opened) return opened.error();
     db = std::move(*opened);
@@ -63,7 +63,8 @@ struct Meta {
 };
 
 std::string lead_command(const RecoverCommand& command) {
-  std::vector<std::string> options = master_key_flags({command.key_file, command.key_command});
+  std::vector<std::string> options =
+      server::master_key_flags({command.key_file, command.key_command});
   if (command.from_backup) options.emplace_back("--from-backup");
   options.emplace_back("--lead");
   return shell_command(
@@ -174,7 +175,7 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
 
 int run_recover_command(const RecoverCommand& command) {
   Meta meta;
-  const MasterKeySource keys{command.key_file, command.key_command};
+  const server::MasterKeySource keys{command.key_file, command.key_command};
   if (const Status opened = meta.open(command.directory, keys); !opened)
     return fail(opened.error());
   const Result<node::Standing> standing = node::look(*meta.db);

@@ -1,7 +1,7 @@
 // What does `ouro cluster recover` tell of a node? Pure.
 #include "cli/commands/recover_command.hpp"
-#include "cli/config.hpp"
 #include "cli/report.hpp"
+#include "server/config.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -55,7 +55,7 @@ Result<node::Takeover> parse_takeover(const std::string& text) {
   const std::size_t dot = text.find('.', at == std::string::npos ? 0 : at);
   if (at != std::string::npos && dot != std::string::npos) {
     const std::string_view all = text;
-    const auto group = parse_hex(all.substr(0, at));
+    const auto group = server::parse_hex(all.substr(0, at));
     const auto term = decimal(all.substr(at + 1, dot - at - 1));
     const auto index = decimal(all.substr(dot + 1));
     if (group && *group != 0 && term && index) return node::Takeover{*group, *term, *index};

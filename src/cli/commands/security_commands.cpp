@@ -4,7 +4,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
-#include "cli/tls/security_directory.hpp"
+#include "server/tls/security_directory.hpp"
 
 #include <fmt/format.h>
 
@@ -34,22 +34,22 @@ int report_security_files(const SecurityArguments& arguments, const Status& stat
 }
 
 int run_security_init(const SecurityArguments& arguments) {
-  const SecurityDirectory directory(arguments.dir);
-  const std::string ca = directory.file(security_files::ca_certificate);
-  const std::string ca_key = directory.file(security_files::ca_key);
-  const std::string token = directory.file(security_files::admin_token);
-  const std::string master_key = directory.file(security_files::master_key);
+  const server::SecurityDirectory directory(arguments.dir);
+  const std::string ca = directory.file(server::security_files::ca_certificate);
+  const std::string ca_key = directory.file(server::security_files::ca_key);
+  const std::string token = directory.file(server::security_files::admin_token);
+  const std::string master_key = directory.file(server::security_files::master_key);
   const Status created = directory.initialize(arguments.lifetime(), arguments.secrets_from);
   Json files{{"ca_file", ca}, {"ca_key_file", ca_key}};
   std::vector<std::vector<std::string>> rows{{"FILE", "PURPOSE"},
                                              {ca, "clients verify nodes with it (--ca-file)"},
                                              {ca_key, "signs certificates; keep it off the nodes"}};
   const bool is_new = arguments.secrets_from.empty();
-  if (path_is_taken(token)) {
+  if (server::path_is_taken(token)) {
     files["admin_token_file"] = token;
     rows.push_back({token, is_new ? "the first admin token (--token-file)" : "copied"});
   }
-  if (path_is_taken(master_key)) {
+  if (server::path_is_taken(master_key)) {
     files["master_key_file"] = master_key;
     rows.push_back(
         {master_key, is_new ? "encrypts data at rest; keep a copy in a safe place" : "copied"});
@@ -65,7 +65,7 @@ int run_security_init(const SecurityArguments& arguments) {
 }
 
 int run_security_node(const SecurityArguments& arguments) {
-  const SecurityDirectory directory(arguments.dir);
+  const server::SecurityDirectory directory(arguments.dir);
   const std::string target = directory.node_dir(arguments.name);
   const bool renews = directory.has_node(arguments.name);
   const char* const next =
@@ -73,18 +73,19 @@ int run_security_node(const SecurityArguments& arguments) {
              : "Copy the directory to the node, and start it with ouro serve --security-dir DIR.";
   const Status issued = directory.issue_node(arguments.name, arguments.hosts, arguments.lifetime());
   if (issued && !renews &&
-      !path_is_taken(SecurityDirectory(target).file(security_files::master_key)))
+      !server::path_is_taken(
+          server::SecurityDirectory(target).file(server::security_files::master_key)))
     say(
         fmt::format("warning: there is no {}, so a new node will not encrypt its data: copy the "
                     "master key to {}, or set encryption_key_command",
-                    directory.file(security_files::master_key), target));
+                    directory.file(server::security_files::master_key), target));
   return report_security_files(arguments, issued, {{"security_dir", target}},
                                fmt::format("Wrote a new key and certificate for {} to {}\n{}",
                                            arguments.name, escaped(target), next));
 }
 
 int run_security_client(const SecurityArguments& arguments) {
-  const SecurityDirectory directory(arguments.dir);
+  const server::SecurityDirectory directory(arguments.dir);
   const std::string certificate = directory.client_certificate(arguments.name);
   const std::string key = directory.client_key(arguments.name);
   return report_security_files(
@@ -124,7 +125,8 @@ void add_security(CLI::App& app, Chosen& chosen) {
       add_command(group, "init", "Create the CA, the first admin token and a master key",
                   "  ouro security init --dir prod-security\n"
                   "  ouro security init --dir new --secrets-from prod-security    replace its CA");
-  const auto of_init = add_security_options(init, chosen, ca_lifetime_default, run_security_init);
+  const auto of_init =
+      add_security_options(init, chosen, server::ca_lifetime_default, run_security_init);
   init.add_option("--secrets-from", of_init->secrets_from,
                   "Directory of the CA to replace; its admin token and master key are kept")
       ->type_name("DIR");
@@ -132,7 +134,7 @@ void add_security(CLI::App& app, Chosen& chosen) {
   CLI::App& node = add_command(group, "node", "Issue or renew the certificate of a node",
                                "  ouro security node n1 --host 10.0.0.1 --host n1.example.com");
   const auto of_node =
-      add_security_options(node, chosen, certificate_lifetime_default, run_security_node);
+      add_security_options(node, chosen, server::certificate_lifetime_default, run_security_node);
   node.add_option("NAME", of_node->name, "Name of the node")->required();
   node.add_option("--host", of_node->hosts,
                   "DNS name or IP address at which clients reach it; may be given several times")
@@ -142,8 +144,8 @@ void add_security(CLI::App& app, Chosen& chosen) {
 
   CLI::App& client = add_command(group, "client", "Issue a client certificate for a user",
                                  "  ouro security client billing --days 90");
-  const auto of_client =
-      add_security_options(client, chosen, certificate_lifetime_default, run_security_client);
+  const auto of_client = add_security_options(client, chosen, server::certificate_lifetime_default,
+                                              run_security_client);
   client.add_option("USER", of_client->name, "Name of the user")->required();
 }
 

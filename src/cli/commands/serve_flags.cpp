@@ -1,6 +1,6 @@
 #include "cli/commands/serve_flags.hpp"
 
-#include "cli/settings.hpp"
+#include "server/settings.hpp"
 
 #include <string>
 #include <vector>
@@ -8,21 +8,21 @@
 namespace ouro::cli {
 namespace {
 
-using Kind = Setting::Kind;
+using Kind = server::Setting::Kind;
 
-std::string help_of(const Setting& setting) {
+std::string help_of(const server::Setting& setting) {
   std::string help(setting.help);
   if (help.ends_with('.')) help.pop_back();
-  const std::string standard = setting.show(Config());
+  const std::string standard = setting.show(server::Config());
   return standard.empty() || setting.kind == Kind::truth ? help : help + " [" + standard + "]";
 }
 
-std::vector<std::string> words_of(const Setting& setting) {
+std::vector<std::string> words_of(const server::Setting& setting) {
   return CLI::detail::split(std::string(setting.words), ' ');
 }
 
-void add_setting(CLI::App& command, const Setting& setting, ServeCommand& serve) {
-  const std::string flag = flag_name(setting), name(setting.name), help = help_of(setting);
+void add_setting(CLI::App& command, const server::Setting& setting, server::ServeCommand& serve) {
+  const std::string flag = server::flag_name(setting), name(setting.name), help = help_of(setting);
   if (setting.kind == Kind::truth) {
     command.add_flag_callback(
         flag, [&serve, name] { serve.settings[name] = "true"; }, help);
@@ -47,12 +47,12 @@ void add_setting(CLI::App& command, const Setting& setting, ServeCommand& serve)
 
 }  // namespace
 
-void add_settings(CLI::App& command, ServeCommand& serve) {
+void add_settings(CLI::App& command, server::ServeCommand& serve) {
   command
       .add_option("--config", serve.config,
                   "Read settings from a configuration file (man ouro.toml)")
       ->type_name("FILE");
-  for (const Setting& setting : settings()) add_setting(command, setting, serve);
+  for (const server::Setting& setting : server::settings()) add_setting(command, setting, serve);
 }
 
 }  // namespace ouro::cli

@@ -1,4 +1,4 @@
-// Which flags does `ouro serve` have? One for every setting of cli/settings.hpp.
+// Which flags does `ouro serve` have? One for every setting of server/settings.hpp.
 #pragma once
 
 #include "cli/command_line.hpp"
@@ -8,6 +8,6 @@
 namespace ouro::cli {
 
 /// --config and the settings, which are written to `serve`: that must outlive the parsing.
-void add_settings(CLI::App& command, ServeCommand& serve);
+void add_settings(CLI::App& command, server::ServeCommand& serve);
 
 }  // namespace ouro::cli

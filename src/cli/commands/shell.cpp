@@ -3,7 +3,6 @@
 #include "cli/commands/completion.hpp"
 #include "cli/commands/manual.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 
 #include <fmt/format.h>
@@ -13,6 +12,7 @@
 #include <set>
 #include <utility>
 #include "cli/commands/used_buckets.hpp"
+#include "net/os/this_process.hpp"
 
 namespace ouro::cli {
 namespace {
@@ -26,9 +26,9 @@ struct ApiArguments {
 };
 
 Result<std::string> body_of(const std::string& typed) {
-  if (typed == "-") return read_standard_input(body_max);
+  if (typed == "-") return net::read_standard_input(body_max);
   if (!typed.starts_with('@')) return typed;
-  return read_user_file(typed.substr(1));
+  return net::read_user_file(typed.substr(1));
 }
 
 int call(const ApiArguments& arguments) {

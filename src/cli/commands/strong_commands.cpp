@@ -3,9 +3,9 @@
 #include "api/strong/request_json.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/lock/locked_run.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "net/os/this_process.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -51,7 +51,7 @@ int send_add(const StrongArguments& arguments) {
 }
 
 int send_txn(const StrongArguments& arguments) {
-  Result<std::string> body = read_standard_input(api::txn_body_max);
+  Result<std::string> body = net::read_standard_input(api::txn_body_max);
   if (!body) return tell_failure(body.error(), false);
   const Request request{"POST",
                         strong_path(arguments, "txn"),

@@ -12,6 +12,7 @@
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/secret_file.hpp"
 #include "net/os/system_random.hpp"
+#include "net/os/this_process.hpp"
 
 #include <fmt/format.h>
 
@@ -39,7 +40,7 @@ Result<cluster::Settings> settle_cluster(FileSystem& files, const DemoCommand& c
   net::SystemRandom random;
   Result<cluster::Settings> settings = plan_demo(command, kept, random);
   if (!settings) return settings;
-  const Status written = replace_file(files, path, render_cluster(*settings));
+  const Status written = replace_file(files, path, server::render_cluster(*settings));
   if (!written) return written.error();
   return settings;
 }
@@ -101,7 +102,8 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
 }
 
 void announce(const DemoState& state, const DemoCommand& command) {
-  const std::string token_file = demo_security(command.dir).file(security_files::admin_token);
+  const std::string token_file =
+      demo_security(command.dir).file(server::security_files::admin_token);
   if (command.json) {
     for (const DemoState::Member& member : state.members) print_now(member_json(member));
     print_now(ready_json(state.credentials.ca_file, token_file));
@@ -164,7 +166,7 @@ Status supervise(const DemoCommand& command) {
 }  // namespace
 
 int run_demo(const DemoCommand& command) {
-  keep_files_private();
+  net::keep_files_private();
   DemoCommand settled = command;
   settled.dir = absolute_path(command.dir);
   const Status ended = supervise(settled);

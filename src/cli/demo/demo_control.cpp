@@ -1,10 +1,10 @@
 #include "base/shell_words.hpp"
+#include "base/suggest.hpp"
 #include "cli/demo/demo.hpp"
 #include "cli/demo/demo_security.hpp"
 #include "cli/demo/supervisor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
-#include "cli/suggest.hpp"
 #include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>

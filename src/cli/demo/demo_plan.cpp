@@ -80,7 +80,7 @@ Result<cluster::Settings> plan_demo(const DemoCommand& command,
                                     const std::optional<std::string>& kept, Random& random) {
   cluster::Settings settings;
   if (kept) {
-    Result<cluster::Settings> read = parse_cluster(*kept, cluster_file(command.dir));
+    Result<cluster::Settings> read = server::parse_cluster(*kept, cluster_file(command.dir));
     if (!read) return read.error();
     settings = *std::move(read);
     if (command.nodes && *command.nodes != settings.nodes.size())
@@ -98,9 +98,9 @@ Result<cluster::Settings> plan_demo(const DemoCommand& command,
   return settings;
 }
 
-Config config_of(const cluster::Settings& settings, const cluster::Node& node,
-                 const std::string& dir) {
-  Config config;
+server::Config config_of(const cluster::Settings& settings, const cluster::Node& node,
+                         const std::string& dir) {
+  server::Config config;
   config.cluster = settings;
   config.self = node.name;
   config.require_all_founders = true;

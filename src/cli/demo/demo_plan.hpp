@@ -6,8 +6,8 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "cli/command_line.hpp"
-#include "cli/config.hpp"
 #include "client/credentials.hpp"
+#include "server/config.hpp"
 
 #include <optional>
 #include <string>
@@ -31,8 +31,8 @@ Result<cluster::Settings> plan_demo(const DemoCommand& command,
                                     const std::optional<std::string>& kept, Random& random);
 
 /// What one of its nodes is started with.
-Config config_of(const cluster::Settings& settings, const cluster::Node& node,
-                 const std::string& dir);
+server::Config config_of(const cluster::Settings& settings, const cluster::Node& node,
+                         const std::string& dir);
 
 /// Who runs: the contents of the state file.
 struct DemoState {

@@ -2,16 +2,16 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cli/config.hpp"
-#include "cli/tls/security_directory.hpp"
 #include "client/credentials.hpp"
+#include "server/config.hpp"
+#include "server/tls/security_directory.hpp"
 
 #include <string>
 
 namespace ouro::cli {
 
 /// A demo is secure once this is initialized: its data cannot be read without the keys.
-SecurityDirectory demo_security(const std::string& dir);
+server::SecurityDirectory demo_security(const std::string& dir);
 
 /// Creates what is missing: the CA, the admin token, the master key and each node's certificate.
 Status prepare_demo_security(const std::string& dir, const cluster::Settings& settings);

@@ -103,12 +103,12 @@ void Supervisor::end() {
 
 Status Supervisor::prepare(const cluster::Node& node) {
   if (const Status made = files_.create_directory(node_dir(dir_, node.name)); !made) return made;
-  Config config = config_of(settings_, node, dir_);
+  server::Config config = config_of(settings_, node, dir_);
   if (is_secure()) {
     config.security_dir = demo_security(dir_).node_dir(node.name);
     config.auth = "required";  // the file spells out every setting
   }
-  return replace_file(files_, node_config_file(dir_, node.name), render_config(config));
+  return replace_file(files_, node_config_file(dir_, node.name), server::render_config(config));
 }
 
 Status Supervisor::start_member(DemoState::Member& member) {

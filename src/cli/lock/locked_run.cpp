@@ -5,6 +5,7 @@
 #include "cli/lock/retried_request.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "net/os/this_process.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
@@ -244,9 +245,9 @@ class LockedRun {
 
 void run_with_lock(const LockArguments& arguments) {
   Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
-  if (!connection) end_process(tell_failure(connection.error(), false));
+  if (!connection) net::end_process(tell_failure(connection.error(), false));
   block_relayed_signals();
-  end_process(LockedRun(arguments, *std::move(connection)).run());
+  net::end_process(LockedRun(arguments, *std::move(connection)).run());
 }
 
 }  // namespace ouro::cli

@@ -1,0 +1,116 @@
+#include "server/data_directory.hpp"
+
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
+
+#include <fmt/format.h>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+namespace ouro::server {
+namespace {
+
+constexpr mode_t group_and_other_bits = 0077;
+
+std::vector<std::filesystem::path> directory_entries(const std::filesystem::path& directory,
+                                                     std::error_code& error) {
+  std::vector<std::filesystem::path> entries;
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
+       at.increment(error))
+    entries.push_back(at->path());
+  std::ranges::sort(entries);
+  return entries;
+}
+
+/// Skips links, other users' files and whatever fails: the engine reports those when it opens.
+/// Directories go first, so that no other user can swap an entry while it is being changed.
+void restrict_tree(const std::filesystem::path& top) {
+  for (std::vector<std::filesystem::path> left{top}; !left.empty();) {
+    const std::filesystem::path path = std::move(left.back());
+    left.pop_back();
+    struct stat status {};
+    if (::lstat(path.c_str(), &status) != 0 || S_ISLNK(status.st_mode)) continue;
+    if (status.st_uid != ::geteuid()) continue;
+    if ((status.st_mode & group_and_other_bits) != 0 &&
+        ::fchmodat(AT_FDCWD, path.c_str(), status.st_mode & S_IRWXU, AT_SYMLINK_NOFOLLOW) != 0)
+      continue;
+    std::error_code ignored;
+    if (S_ISDIR(status.st_mode))
+      for (std::filesystem::path& entry : directory_entries(path, ignored))
+        left.push_back(std::move(entry));
+  }
+}
+
+/// A mistyped --data-dir may hold an unrelated directory named data, which must not be changed.
+bool is_database_directory(const std::filesystem::path& path) {
+  std::error_code error;
+  if (path.filename() != "data" && path.filename() != "meta") return false;
+  return std::filesystem::exists(path / "LOCK", error) ||
+         std::filesystem::exists(path / "CURRENT", error) || std::filesystem::is_empty(path, error);
+}
+
+/// Returns why the directory stays open to other users, or an empty string.
+std::string restrict_top(const std::string& directory, const struct stat& status,
+                         const std::string& unrelated) {
+  if (status.st_uid != ::geteuid())
+    return fmt::format("it belongs to user {} and the node runs as user {}", status.st_uid,
+                       ::geteuid());
+  if ((status.st_mode & group_and_other_bits) == 0) return {};
+  if ((status.st_mode & S_ISVTX) != 0) return "it is a shared directory with the sticky bit";
+  if (!unrelated.empty())
+    return "it also holds " + unrelated +
+           ", which is not Ouro's (give the node a directory of its own)";
+  if (::chmod(directory.c_str(), status.st_mode & S_IRWXU) == 0) return {};
+  return "chmod failed: " + std::system_category().message(errno);
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> restrict_data_directory(const std::string& directory) {
+  std::vector<std::string> warnings;
+  struct stat status {};
+  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode)) return warnings;
+  std::error_code error;
+  const bool is_new = !std::filesystem::exists(directory + "/meta", error);
+  if (is_new && ::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS) != 0 &&
+      errno == EACCES)
+    return Error{
+        ErrorCode::denied,
+        fmt::format(
+            "user {0} cannot write to the data directory {1} (owner {2}, mode {3:04o}): "
+            "run `{4}`, or give one of the user's groups write access",
+            ::geteuid(), directory, status.st_uid, status.st_mode & ALLPERMS,
+            shell_command(with_operands({"chown"}, {std::to_string(::geteuid()), directory})))};
+  const std::vector<std::filesystem::path> entries = directory_entries(directory, error);
+  if (error)
+    return Error{ErrorCode::io,
+                 fmt::format("cannot list the data directory {}: {}; run as its owner, user {}",
+                             directory, error.message(), status.st_uid)};
+  std::vector<std::filesystem::path> databases;
+  std::string unrelated;
+  for (const std::filesystem::path& entry : entries) {
+    const bool database = is_database_directory(entry);
+    if (database && std::filesystem::is_symlink(entry, error))
+      return Error{ErrorCode::denied,
+                   entry.string() + " is a symbolic link: move the directory itself here"};
+    if (database)
+      databases.push_back(entry);
+    else if (entry.filename() != "lost+found")
+      unrelated = entry.filename();
+  }
+  if (const std::string why = restrict_top(directory, status, unrelated); !why.empty())
+    warnings.push_back(
+        fmt::format("{} keeps mode {:04o} because {}; the node's own files are private", directory,
+                    status.st_mode & ALLPERMS, why));
+  for (const std::filesystem::path& database : databases) restrict_tree(database);
+  return warnings;
+}
+
+}  // namespace ouro::server

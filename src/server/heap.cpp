@@ -1,0 +1,52 @@
+#include "server/heap.hpp"
+
+#ifdef OURO_TCMALLOC
+
+#include "base/pages.hpp"
+
+#include <gperftools/malloc_extension.h>
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <cstddef>
+
+namespace ouro::server {
+namespace {
+
+/// Grows the heap in whole, aligned huge pages.
+class HugePageAllocator final : public SysAllocator {
+ public:
+  explicit HugePageAllocator(SysAllocator& system) : system_(system) {}
+
+  void* Alloc(std::size_t size, std::size_t* actual_size, std::size_t alignment) override {
+    constexpr std::size_t page = Pages::huge_page_bytes;
+    const std::size_t rounded = (size + page - 1) / page * page;
+    // Without actual_size, the caller could not use what rounding adds.
+    if (actual_size == nullptr || rounded < size)
+      return system_.Alloc(size, actual_size, alignment);
+    void* const memory = system_.Alloc(rounded, actual_size, std::max(alignment, page));
+    // Only advice: a kernel without huge pages serves normal ones.
+    if (memory != nullptr) static_cast<void>(::madvise(memory, rounded, MADV_HUGEPAGE));
+    return memory;
+  }
+
+ private:
+  SysAllocator& system_;
+};
+
+}  // namespace
+
+void use_huge_pages_for_heap() {
+  MallocExtension& heap = *MallocExtension::instance();
+  SysAllocator* const system = heap.GetSystemAllocator();
+  // Never deleted, because the heap is used until the process has ended.
+  if (system != nullptr) heap.SetSystemAllocator(new HugePageAllocator(*system));
+}
+
+}  // namespace ouro::server
+
+#else
+
+void ouro::server::use_huge_pages_for_heap() {}
+
+#endif

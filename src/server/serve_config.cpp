@@ -1,0 +1,89 @@
+#include "server/identity_config.hpp"
+#include "server/serve.hpp"
+#include "server/settings.hpp"
+#include "server/tls/tls_settings.hpp"
+
+#include <string>
+#include <utility>
+
+namespace ouro::server {
+namespace {
+
+Status apply_flags(const ServeCommand& command, Config& config) {
+  for (const auto& [name, text] : command.settings) {
+    const Setting& setting = *setting_named(name);
+    if (setting.alone && config.founds())
+      return Error{
+          ErrorCode::invalid_argument,
+          flag_name(setting) +
+              ": this setting is defined by the node's [[node]] table in the configuration file"};
+    const Status applied = apply(config, setting, text, Origin::flag);
+    if (!applied)
+      return Error{applied.error().code, flag_name(setting) + ": " + applied.error().message};
+  }
+  return {};
+}
+
+Status settle_addresses(Config& config) {
+  if (config.founds()) {
+    if (!config.bind) config.bind = config.node().host;
+    return {};
+  }
+  std::string& host = config.alone.host;
+  if (!config.bind) config.bind = "127.0.0.1";
+  if (host.empty()) host = *config.bind;
+  if (is_wildcard(host))
+    return Error{
+        ErrorCode::invalid_argument,
+        host + " is not an address that other nodes can connect to: set one with --advertise"};
+  return {};
+}
+
+Status check_ports(const Config& config) {
+  for (const cluster::Node& node :
+       config.founds() ? config.cluster.nodes : std::vector{config.alone})
+    if (node.http_port == node.peer_port)
+      return Error{ErrorCode::invalid_argument,
+                   "http_port and peer_port" + (node.name.empty() ? "" : " of " + node.name) +
+                       " are both " + std::to_string(node.http_port) + ": use two different ports"};
+  return {};
+}
+
+/// A cluster of one: its id and seed are drawn at the first start and kept with the data.
+void found_alone(Config& config) {
+  cluster::Node node = config.alone;
+  node.id = NodeId(1);
+  if (node.name.empty()) node.name = "n1";
+  config.self = node.name;
+  config.cluster.nodes.push_back(std::move(node));
+}
+
+}  // namespace
+
+Result<Config> settle_config(const ServeCommand& command, const std::optional<std::string>& file,
+                             const Environment& environment, const FileExists& file_exists) {
+  Result<Config> config = Config();
+  if (file) config = parse_config(*file, command.config.value_or("the configuration"));
+  if (!config) return config;
+  if (const Status read = apply_environment(*config, environment); !read) return read.error();
+  if (const Status applied = apply_flags(command, *config); !applied) return applied.error();
+  if (config->bind && config->bind->empty()) config->bind.reset();
+  const Status settled = settle_addresses(*config);
+  if (const Status secured = settle_security(*config, file_exists); !secured)
+    return secured.error();
+  if (const auto identity = identity_settings(*config); !identity) return identity.error();
+  if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
+  if (!settled) return settled.error();
+  if (const Status ports = check_ports(*config); !ports) return ports.error();
+  if (!config->encryption_key_file.empty() && !config->encryption_key_command.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "encryption_key_file and encryption_key_command are both set; use only one"};
+  if (config->bootstrap_expect > 1U && config->join.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "--bootstrap-expect needs --join with the addresses of the initial members, or "
+                 "with a DNS name that resolves to them"};
+  if (!config->founds() && config->join.empty()) found_alone(*config);
+  return config;
+}
+
+}  // namespace ouro::server

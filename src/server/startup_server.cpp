@@ -1,0 +1,102 @@
+#include "server/startup_server.hpp"
+
+#include "net/os/signals.hpp"
+#include "node/upkeep/run_marker.hpp"
+#include "runtime/coroutine.hpp"
+#include "server/access_config.hpp"
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+namespace ouro::server {
+namespace {
+
+constexpr std::array<int, 3> disk_error_numbers{EIO, EROFS, EUCLEAN};
+constexpr Duration last_probes_time = std::chrono::milliseconds(200);
+constexpr std::size_t probe_connections_max = 256;
+
+/// A disk that cannot be asked may have the marker.
+bool may_have_run_marker(const std::string& directory) {
+  std::error_code error;
+  return std::filesystem::exists(node::run_marker_path(directory), error) ||
+         std::ranges::find(disk_error_numbers, error.value()) != disk_error_numbers.end();
+}
+
+}  // namespace
+
+// An Error has no errno, and its code io also stands for sockets and commands.
+bool is_disk_error(const Error& error) {
+  return std::ranges::any_of(disk_error_numbers, [&error](int number) {
+    return error.message.find(std::system_category().message(number)) != std::string::npos;
+  });
+}
+
+void run_until_signal(net::IoWorld& world) {
+  const net::Signals signals(world.loop(0).executor(), [&world](int number) {
+    if (number != net::reload_signal) world.stop();
+  });
+  world.run();
+}
+
+StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls,
+                             ServiceManager& manager)
+    : loop_(loop),
+      manager_(manager),
+      restarted_(may_have_run_marker(config.data_dir)),
+      handler_(access_settings(config).mode != security::AuthMode::required) {
+  options_.host = config.bind.value_or(options_.host);
+  options_.port = config.node().http_port;
+  options_.tls = tls;
+  options_.connections_max = probe_connections_max;
+}
+
+void StartupServer::report_refill(double remaining) {
+  if (closed_ || !failure_) return;
+  if (!reported_)
+    spdlog::warn(R"(msg="the node serves once it has fetched its arcs from the other replicas")");
+  report({fmt::format("the node's database was repaired, and it is fetching its arcs from the "
+                      "other replicas ({:.0f} % remain): keep them running, or start them",
+                      remaining * 100),
+          remaining});
+}
+
+bool StartupServer::report_failure(const Error& why) {
+  if (!failure_) return true;
+  if (closed_ || !restarted_ || !is_disk_error(why)) return false;
+  failure_ = why;
+  const std::string remedy =
+      "the node stays up because it was already restarted: check the disk and restart the node; if "
+      "the disk is broken, use `ouro cluster replace`";
+  spdlog::error("msg=\"storage cannot be opened\" cause={:?} remedy={:?}", why.message, remedy);
+  const std::string problem = "storage failed: " + why.message + "; " + remedy;
+  manager_.serving("Storage failed; see the log");
+  report({problem, 0});
+  return true;
+}
+
+void StartupServer::report(api::StartupState state) {
+  handler_.set_state(std::move(state));
+  if (std::exchange(reported_, true)) return;
+  auto server = net::HttpServer::listen(loop_.executor(), loop_.clock(), handler_, options_);
+  if (server)
+    server_ = *std::move(server);
+  else
+    spdlog::warn("msg=\"cannot listen for probes\" why={:?}", server.error().message);
+}
+
+Task<void> StartupServer::close() {
+  closed_ = true;
+  const std::unique_ptr<net::HttpServer> server = std::move(server_);
+  if (server) co_await server->stop(loop_.clock().now() + last_probes_time);
+}
+
+}  // namespace ouro::server

@@ -1,0 +1,52 @@
+// The client port of a node whose start takes long or has failed because of its disk.
+#pragma once
+
+#include "api/monitoring/vitals/startup_handler.hpp"
+#include "base/result.hpp"
+#include "net/http/http_server.hpp"
+#include "net/io_world.hpp"
+#include "runtime/world.hpp"
+#include "server/config.hpp"
+#include "server/service_manager.hpp"
+
+#include <memory>
+
+namespace ouro::server {
+
+/// Whether the operating system has reported a failed or read-only disk.
+bool is_disk_error(const Error& error);
+
+/// Runs the loops of a process without a node until SIGINT or SIGTERM.
+void run_until_signal(net::IoWorld& world);
+
+/// Listens from the first report until close(). For use on `loop`. Construct it before the node is
+/// opened. Borrows its parts.
+class StartupServer {
+ public:
+  StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls, ServiceManager& manager);
+
+  /// `remaining`: see NodeConfig::refilling.
+  void report_refill(double remaining);
+  /// Returns false if the process should exit with `why`. A disk error at a restart is reported
+  /// instead, because exiting again would make the supervisor restart the node forever.
+  bool report_failure(const Error& why);
+  /// Set once report_failure() has returned true.
+  const Status& failure() const { return failure_; }
+
+  /// Frees the port, and ignores later reports of a refill.
+  Task<void> close();
+
+ private:
+  void report(api::StartupState state);
+
+  Loop& loop_;
+  ServiceManager& manager_;
+  net::HttpServerOptions options_;
+  const bool restarted_;
+  api::StartupHandler handler_;
+  std::unique_ptr<net::HttpServer> server_;
+  Status failure_;
+  bool reported_ = false, closed_ = false;
+};
+
+}  // namespace ouro::server

@@ -118,6 +118,6 @@ if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   endforeach
 endif
 
-subdir('packaging')
+subdir('deploy/systemd')
 subdir('tests')
 subdir('bench')

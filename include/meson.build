@@ -2,23 +2,35 @@
 installs = not meson.is_subproject()
 public = include_directories('.')
 
+# The parts of runtime/ and net/ that the libraries contain. Those layers link the same objects.
+shared_part = {'include_directories': here, 'build_by_default': false}
+# Meson 1.0 expects one object too many in link_whole if unity_size divides the number of sources.
+one_unit = ['unity_size=40']
+runtime_url = static_library('runtime_url', '../runtime/url.cpp', dependencies: boost, kwargs: shared_part,
+  override_options: ['unity=off'])
+net_client = static_library('net_client',
+  files('../net/http/http_client.cpp', '../net/os/secret_file.cpp', '../net/os/system_random.cpp'),
+  dependencies: [boost, curl], kwargs: shared_part, override_options: no_unity.get('net_client', one_unit))
+net_disk = static_library('net_disk',
+  files('../net/disk/mapped_tail.cpp', '../net/disk/posix_file.cpp', '../net/disk/posix_file_system.cpp',
+    '../net/os/fault_guard.cpp', '../net/os/thread_lane.cpp'),
+  dependencies: [boost, threads], kwargs: shared_part, override_options: no_unity.get('net_disk', one_unit))
+
 client_library = static_library('ouro-client',
   files('../src/client/client.cpp', '../src/client/endpoint.cpp', '../src/client/sdk/json_codec.cpp',
-    '../net/http/http_client.cpp', '../net/os/system_random.cpp', '../runtime/url.cpp',
     '../src/client/sdk/outcome.cpp', '../src/client/sdk/retry.cpp', '../src/client/sdk/batch.cpp',
     '../src/client/sdk/bucket.cpp', '../src/client/sdk/client.cpp', '../src/client/sdk/lease.cpp',
     '../src/client/sdk/lock.cpp', '../src/client/sdk/node_pool.cpp', '../src/client/sdk/scan.cpp',
     '../src/client/sdk/target.cpp', '../src/client/sdk/transport.cpp', '../src/client/sdk/watch.cpp',
-    '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../net/os/secret_file.cpp',
+    '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../src/client/sdk/hedged_call.cpp',
     '../src/client/sdk/creation.cpp', '../src/client/sdk/lease_keeper.cpp'),
-  dependencies: [base, curl, json, threads], override_options: light_optimization,
+  link_whole: [runtime_url, net_client], dependencies: [base, curl, json, threads],
+  override_options: light_optimization + no_unity.get('ouro-client', []),
   build_by_default: installs, install: installs, install_tag: 'devel')
 ouro_client_dep = declare_dependency(link_with: client_library, include_directories: [public, here],
   dependencies: [boost, threads])
 
-engine_library = static_library('ouro-engine',
-  files('../net/disk/mapped_tail.cpp', '../net/disk/posix_file.cpp', '../net/disk/posix_file_system.cpp',
-    '../net/os/fault_guard.cpp', '../net/os/thread_lane.cpp'),
+engine_library = static_library('ouro-engine', link_whole: net_disk,
   dependencies: [engine, threads], build_by_default: installs, install: installs, install_tag: 'devel')
 ouro_engine_dep = declare_dependency(link_with: engine_library, include_directories: [public, here],
   dependencies: [boost, threads])

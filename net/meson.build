@@ -2,19 +2,13 @@ net_units = {
   'net_peer': files(
     'io_loop.cpp',
     'io_world.cpp',
-    'disk/mapped_tail.cpp',
-    'disk/network_share.cpp', 'disk/posix_file.cpp',
-    'disk/posix_file_system.cpp',
-    'os/fault_guard.cpp',
+    'disk/network_share.cpp',
     'os/file_limit.cpp',
     'os/io_clock.cpp', 'os/timer_queue.cpp',
     'os/machine_limits.cpp',
     'os/process_resources.cpp',
-    'os/secret_file.cpp',
     'os/signals.cpp',
-    'os/system_random.cpp',
     'os/this_process.cpp',
-    'os/thread_lane.cpp',
     'peer/frame_reader.cpp',
     'peer/host_addresses.cpp',
     'peer/host_resolver.cpp',
@@ -29,7 +23,6 @@ net_units = {
   'net_http': files(
     'http/beast_impl.cpp',
     'http/http_body.cpp',
-    'http/http_client.cpp',
     'http/http_codec.cpp',
     'http/http_connection.cpp',
     'http/http_connection_limits.cpp',
@@ -47,9 +40,9 @@ net_units = {
   ),
 }
 
-net_libraries = []
+net_libraries = [net_client, net_disk]  # from include/meson.build
 foreach name, sources : net_units
-  net_libraries += static_library(name, sources, dependencies: [runtime, curl, libssl, libcrypto],
+  net_libraries += static_library(name, sources, dependencies: [runtime, libssl, libcrypto],
     override_options: no_unity.get(name, []))
 endforeach
 net = declare_dependency(link_with: net_libraries, dependencies: runtime)

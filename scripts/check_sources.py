@@ -15,13 +15,12 @@ METHOD = re.compile(r"^(?!return|using|namespace|static_assert)(?:[^\s#/(=][^(=;
                     r"([A-Z]\w*)::(?:\w+::)*(?:~?\w+|operator\S+)\(", re.M)
 # Classes whose methods span several sources. The list only shrinks.
 SPREAD_CLASSES = {
-    "engine/db": {"Db", "DbImpl"},
     "engine/table": {"TableReader"},
     "net/http": {"HttpConnection"},
     "sim": {"FileSystem", "Network", "SimPeers"},
     "src/cluster/swim": {"Swim"},
     "src/kv/model": {"DotSet"},
-    "src/kv/repair": {"AntiEntropy", "ArcScrub"},
+    "src/kv/repair": {"ArcScrub"},
     "src/kv/scan": {"ListPath"},
     "src/kv/transfer": {"TransferReceiver"},
     "src/raft": {"Core"},
@@ -125,8 +124,23 @@ def spread_problems(name: str, classes: set[str], sources: dict[tuple[str, str],
             yield 1, f"{each} also has methods in {first}: split the class, not its source"
 
 
+def repeated_source_problems(root: pathlib.Path):
+    """Sources that the build files of the product list twice. A library of their own serves both targets."""
+    listed = {}
+    folders = {root / folder for path in cpp_source.files(root) for folder in path.relative_to(root).parents}
+    for build in sorted(folder / "meson.build" for folder in folders):
+        name = build.relative_to(root).as_posix()
+        if not build.exists() or name.startswith(("tests/", "bench/", "examples/")):
+            continue
+        for source in re.findall(r"'([^'\s]+\.cpp)'", re.sub(r"#.*", "", build.read_text())):
+            path = (build.parent / source).resolve()
+            if path in listed:
+                yield f"{name}: {source} is also listed in {listed[path]}: compile it once, in a library"
+            listed[path] = name
+
+
 def main(root: pathlib.Path) -> int:
-    problems = []
+    problems = [*repeated_source_problems(root)]
     count = 0
     sources = {}
     for path in cpp_source.files(root):

@@ -1,9 +1,10 @@
 #include "backup/destination_lock.hpp"
 
+#include "base/text.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <utility>
@@ -23,10 +24,8 @@ std::optional<std::uint32_t> ttl_in_name(std::string_view name) {
   constexpr std::size_t random_size = 17;
   if (!name.starts_with(shared_prefix) && !name.starts_with(exclusive_prefix)) return std::nullopt;
   name.remove_prefix(name.find('-') + 1);
-  std::uint32_t seconds = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), seconds);
-  if (error != std::errc() || end + random_size != name.data() + name.size()) return std::nullopt;
-  return seconds;
+  if (name.size() < random_size) return std::nullopt;
+  return parse_integer<std::uint32_t>(name.substr(0, name.size() - random_size));
 }
 
 Error lock_lapsed() {

@@ -3,6 +3,7 @@
 
 #include "base/random.hpp"
 #include "base/result.hpp"
+#include "client/sdk/retry_loop.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -36,19 +37,22 @@ inline bool is_transient(const Error& error) {
          error.code == ErrorCode::timeout || error.code == ErrorCode::busy;
 }
 
-/// Calls `attempt` until it succeeds or fails for good: at most 8 times, with exponential backoff
-/// and jitter that add up to at most 26 seconds.
+/// The retry policy for clusters and object stores: at most 8 attempts, with pauses and jitter from
+/// `environment` that add up to at most 26 seconds.
 template <class Attempt>
 auto with_retries(Environment& environment, const Attempt& attempt) -> decltype(attempt()) {
-  constexpr int attempts_max = 8;
-  Duration pause = std::chrono::milliseconds(200);
-  for (int count = 1;; ++count, pause *= 2) {
-    auto result = attempt();
-    if (result || !is_transient(result.error()) || count == attempts_max) return result;
-    if (environment.interrupted()) return interruption();
-    const auto jitter = environment.below(static_cast<std::uint64_t>(pause.count() / 2));
-    environment.wait(pause - Duration(jitter));
-  }
+  bool stopped = false;
+  const auto pause = [&](Duration time) {
+    stopped = environment.interrupted();
+    if (stopped) return false;
+    environment.wait(time -
+                     Duration(environment.below(static_cast<std::uint64_t>(time.count() / 2))));
+    return true;
+  };
+  const auto failed = [](const auto& last) { return !last && is_transient(last.error()); };
+  auto result = sdk::retry({8, std::chrono::milliseconds(200)}, attempt, failed, pause);
+  if (stopped) return interruption();
+  return result;
 }
 
 }  // namespace ouro::backup

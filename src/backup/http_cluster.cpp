@@ -1,13 +1,13 @@
 #include "backup/http_cluster.hpp"
 
-#include "backup/client_pool.hpp"
-#include "client/client.hpp"
+#include "client/sdk/transport.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 namespace ouro::backup {
@@ -51,8 +51,8 @@ Result<T> parse_response(const Result<std::string>& response,
 
 class HttpCluster final : public Cluster {
  public:
-  HttpCluster(std::vector<client::Endpoint> nodes, client::Credentials credentials)
-      : nodes_(std::move(nodes)), rotated_(nodes_), credentials_(std::move(credentials)) {}
+  HttpCluster(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
+      : in_flight_(nodes.size()), transport_(std::move(nodes), credentials) {}
 
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
@@ -159,14 +159,17 @@ class HttpCluster final : public Cluster {
   Result<std::string> send(const char* method, const std::string& target,
                            std::string_view body = {},
                            const char* content_type = "application/json") {
-    std::vector<std::pair<std::string, std::string>> fields;
-    if (!body.empty()) fields.emplace_back("Content-Type", content_type);
+    sdk::Request request{.method = method,
+                         .target = target,
+                         .body = std::string(body),
+                         .sends_timeout = false,
+                         .timeout = cluster_request_timeout};
+    if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     // A node reports the generation that a drop or a creation through it has produced. Another
     // node might still report the previous one.
-    auto& pool = target.starts_with("/v1/backup/buckets/") ? first_node_clients_ : clients_;
-    Result<client::Answer> answer = pool.with_client([&](client::Client& client) {
-      return client.send(method, target, std::string(body), fields, cluster_request_timeout);
-    });
+    Result<client::Answer> answer = target.starts_with("/v1/backup/buckets/")
+                                        ? transport_.try_nodes(request)
+                                        : try_least_busy(request);
     if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
       return Error{ErrorCode::io, answer.error().message};
     if (!answer) return answer.error();
@@ -174,26 +177,29 @@ class HttpCluster final : public Cluster {
     return std::move(answer->body);
   }
 
-  /// Each client prefers another node. The pool calls this under its mutex.
-  client::Client make_client() {
-    client::Client client(rotated_, credentials_);
-    std::ranges::rotate(rotated_, rotated_.begin() + 1);
-    return client;
+  /// Begins with the first of the nodes that have the fewest requests in flight.
+  Result<client::Answer> try_least_busy(const sdk::Request& request) {
+    std::unique_lock lock(mutex_);
+    const auto least = std::ranges::min_element(in_flight_);
+    const auto first = static_cast<std::size_t>(least - in_flight_.begin());
+    ++*least;
+    lock.unlock();
+    Result<client::Answer> answer = transport_.try_nodes(request, first);
+    lock.lock();
+    --*least;
+    return answer;
   }
 
-  const std::vector<client::Endpoint> nodes_;
-  std::vector<client::Endpoint> rotated_;
-  const client::Credentials credentials_;
-  ClientPool<client::Client> clients_{[this] { return make_client(); }};
-  ClientPool<client::Client> first_node_clients_{
-      [this] { return client::Client(nodes_, credentials_); }};
+  std::mutex mutex_;                 // guards in_flight_
+  std::vector<unsigned> in_flight_;  // by node
+  sdk::Transport transport_;
 };
 
 }  // namespace
 
 std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
-                                           client::Credentials credentials) {
-  return std::make_unique<HttpCluster>(std::move(nodes), std::move(credentials));
+                                           const client::Credentials& credentials) {
+  return std::make_unique<HttpCluster>(std::move(nodes), credentials);
 }
 
 }  // namespace ouro::backup

@@ -12,6 +12,6 @@ namespace ouro::backup {
 
 /// Parallel requests are spread over `nodes`, and fail over between them.
 std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
-                                           client::Credentials credentials);
+                                           const client::Credentials& credentials);
 
 }  // namespace ouro::backup

@@ -1,5 +1,5 @@
 backup = declare_dependency(
-  link_with: static_library('backup', 'format/digest.cpp', 'format/envelope.cpp', 'format/manifest.cpp',
+  link_with: static_library('backup', 'format/envelope.cpp', 'format/manifest.cpp',
     'store/directory_store.cpp', 'store/s3_location.cpp', 'store/s3_store.cpp', 'store/s3_xml.cpp', 'store/sigv4.cpp',
     'store/aws_config.cpp', 'store/aws_profile.cpp', 'store/credential_cache.cpp', 'store/credential_source.cpp',
     'store/directory_name.cpp', 'store/s3_failure.cpp',

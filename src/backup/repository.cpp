@@ -1,6 +1,7 @@
 #include "backup/repository.hpp"
 
 #include "backup/format/patch.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -25,14 +26,17 @@ Result<Envelope> envelope_of(const Result<std::string>& object, ObjectKind kind)
 
 }  // namespace
 
-std::string chunk_name(const Digest& id) {
+std::string chunk_name(const Sha256Digest& id) {
   const std::string hex = to_hex(view_of(id));
   return "chunks/" + hex.substr(0, 2) + "/" + hex;
 }
 
-std::optional<Digest> chunk_in_name(std::string_view name) {
-  const std::optional<Digest> id = digest_from_hex(name.substr(name.rfind('/') + 1));
-  return id && chunk_name(*id) == name ? id : std::nullopt;
+std::optional<Sha256Digest> chunk_in_name(std::string_view name) {
+  const std::optional<std::string> bytes = from_hex(name.substr(name.rfind('/') + 1));
+  Sha256Digest id{};
+  if (!bytes || bytes->size() != id.size()) return std::nullopt;
+  std::ranges::copy(*bytes, id.begin());
+  return chunk_name(id) == name ? std::optional(id) : std::nullopt;
 }
 
 std::string manifest_name(const std::string& id) { return std::string(manifest_folder) + id; }
@@ -141,7 +145,7 @@ Result<Manifest> Repository::read_manifest(const std::string& name) {
   return manifest;
 }
 
-Result<std::string> Repository::read_chunk(const Digest& id, const MasterKey* key) {
+Result<std::string> Repository::read_chunk(const Sha256Digest& id, const MasterKey* key) {
   const std::string name = chunk_name(id);
   const Result<std::string> object = get(name);
   const Result<Envelope> envelope = envelope_of(object, ObjectKind::chunk);
@@ -157,7 +161,7 @@ Result<Repository::ChainContent> Repository::read_chain(const Chunk& chunk, cons
   Result<std::string> records = read_chunk(chunk.id, key);
   if (!records) return records.error();
   std::uint64_t stored = records->size();
-  for (const Digest& id : chunk.patches) {
+  for (const Sha256Digest& id : chunk.patches) {
     const Result<std::string> patch = read_chunk(id, key);
     if (!patch) return patch.error();
     stored += patch->size();
@@ -176,14 +180,14 @@ void Repository::warn_of_unusable(const Error& error) {
     environment_.notify("warning: more objects of earlier backups cannot be read");
 }
 
-Status Repository::check_chunk(const Digest& id) {
+Status Repository::check_chunk(const Sha256Digest& id) {
   const Result<std::string> object = get(chunk_name(id));
   const Result<Envelope> envelope = envelope_of(object, ObjectKind::chunk);
   return envelope ? Status() : about_object(chunk_name(id), envelope.error());
 }
 
 Result<Repository::StoredChunk> Repository::store_chunk(std::string_view records) {
-  const Digest id = chunk_id(records, active_key());
+  const Sha256Digest id = chunk_id(records, active_key());
   const Result<std::string> existing = read_chunk(id, active_key());
   if (existing) return StoredChunk{id, 0};
   if (!is_unusable(existing.error())) return existing.error();

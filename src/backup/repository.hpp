@@ -14,9 +14,9 @@
 namespace ouro::backup {
 
 /// "chunks/1f/1f2e..."
-std::string chunk_name(const Digest& id);
+std::string chunk_name(const Sha256Digest& id);
 /// Nothing for a name that chunk_name() does not produce.
-std::optional<Digest> chunk_in_name(std::string_view name);
+std::optional<Sha256Digest> chunk_in_name(std::string_view name);
 std::string manifest_name(const std::string& id);
 
 /// Whether an error of a read is about the object itself, and not about access to it.
@@ -69,7 +69,7 @@ class Repository {
   Result<Manifest> read_manifest(const std::string& name);
 
   /// The records of a chunk before its patches, or a patch, verified against its id.
-  Result<std::string> read_chunk(const Digest& id, const MasterKey* key);
+  Result<std::string> read_chunk(const Sha256Digest& id, const MasterKey* key);
   struct ChainContent {
     std::string records{};
     std::uint64_t stored = 0;  ///< Bytes of the chunk and its patches, uncompressed.
@@ -77,10 +77,10 @@ class Repository {
   /// The records of a chunk with its patches applied.
   Result<ChainContent> read_chain(const Chunk& chunk, const MasterKey* key);
   /// Verifies only the checksum, which needs no key.
-  Status check_chunk(const Digest& id);
+  Status check_chunk(const Sha256Digest& id);
 
   struct StoredChunk {
-    Digest id{};
+    Sha256Digest id{};
     std::size_t written = 0;  ///< Bytes. 0: an existing chunk was verified and is reused.
   };
   /// Stores records or a patch under the active key. An unusable object of that id is replaced.

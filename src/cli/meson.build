@@ -43,7 +43,7 @@ cli_units = {
     'commands/ring_commands.cpp',
     'commands/scans.cpp',
     'commands/security_commands.cpp',
-    'commands/serve_flags.cpp',
+    'commands/serve_command.cpp',
     'commands/shell.cpp',
     'commands/strong_commands.cpp',
     'commands/top.cpp',
@@ -67,7 +67,6 @@ cli_units = {
     'interchange/importer.cpp',
     'lock/locked_run.cpp',
     'lock/process_group.cpp',
-    'lock/retried_request.cpp',
     'response_parser.cpp',
     # Apart from their folder, where a file-local name clashes.
     'progress.cpp',

@@ -1,5 +1,6 @@
 #include "client/client.hpp"
 
+#include "client/answer.hpp"
 #include "runtime/url.hpp"
 
 #include <nlohmann/json.hpp>
@@ -51,19 +52,6 @@ void read_problem(Answer& answer) {
   answer.indeterminate = flag("indeterminate");
 }
 
-Answer read_answer(net::HttpClientResponse response) {
-  Answer answer;
-  answer.status = response.status;
-  answer.content_type = response.field("Content-Type");
-  answer.context = response.field("Ouro-Context");
-  answer.etag = response.field("ETag");
-  answer.replicas = response.field("Ouro-Replicas");
-  answer.body = std::move(response.body);
-  answer.fields = std::move(response.fields);
-  if (answer.content_type == "application/problem+json") read_problem(answer);
-  return answer;
-}
-
 /// Another node may do better, and asking it cannot do harm.
 bool worth_another(const Result<Answer>& answer, bool reads) {
   if (answer) return answer->retryable && !answer->indeterminate;
@@ -80,6 +68,19 @@ bool worth_another(const Result<Answer>& answer, bool reads) {
 }
 
 }  // namespace
+
+Answer read_answer(net::HttpClientResponse response) {
+  Answer answer;
+  answer.status = response.status;
+  answer.content_type = response.field("Content-Type");
+  answer.context = response.field("Ouro-Context");
+  answer.etag = response.field("ETag");
+  answer.replicas = response.field("Ouro-Replicas");
+  answer.body = std::move(response.body);
+  answer.fields = std::move(response.fields);
+  if (answer.content_type == "application/problem+json") read_problem(answer);
+  return answer;
+}
 
 std::string_view Answer::field(std::string_view name) const {
   for (const auto& [field_name, value] : fields)

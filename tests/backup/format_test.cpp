@@ -70,7 +70,8 @@ TEST_CASE("a manifest beyond a limit is rejected") {
   SECTION("missed nodes") { manifest.summary.missed.resize(65'537); }
   SECTION("patches") {
     manifest.summary.founding = 1;
-    bucket.segments = {{{}, 1, 1, {{Digest(), std::vector<Digest>(chunk_patches_max + 1)}}}};
+    bucket.segments = {
+        {{}, 1, 1, {{Sha256Digest(), std::vector<Sha256Digest>(chunk_patches_max + 1)}}}};
   }
   CHECK(!is_read());
 }

@@ -29,7 +29,8 @@ class Subproject(ExamplePrograms, ExampleNode):
     def test_it_adds_no_server_no_tests_and_nothing_to_install(self):
         ours = [target for target in self.introspect("--targets") if target["subproject"]]
         self.assertCountEqual([target["name"] for target in ours],
-                              ["base", "hash_avx2", "engine", "ouro-client", "ouro-engine"])
+                              ["base", "hash_avx2", "engine", "runtime_url", "net_client", "net_disk",
+                               "ouro-client", "ouro-engine"])
         self.assertEqual([target["name"] for target in ours if target["build_by_default"]], ["base"])
         self.assertEqual((self.introspect("--tests"), self.introspect("--installed")), ([], {}))
         looked_for = {dependency["name"] for dependency in self.introspect("--dependencies")}

@@ -13,6 +13,7 @@ import unittest
 import cluster
 
 TOKEN = "planted-secret-token"
+RECORD = b'{"bucket":"b","key":"k","value":"v"}'
 
 
 class Server(http.server.ThreadingHTTPServer):
@@ -55,6 +56,16 @@ class Server(http.server.ThreadingHTTPServer):
 def problem(status, code, **headers):
     body = json.dumps({"code": code, "detail": "the detail"}).encode()
     return lambda _: (status, {"Content-Type": "application/problem+json", **headers}, body)
+
+
+def full_problem(status, code, retryable=False):
+    document = {"status": status, "code": code, "detail": "the detail", "retryable": retryable,
+                "indeterminate": False}
+    return status, {"Content-Type": "application/problem+json"}, json.dumps(document).encode()
+
+
+def batches(server):
+    return sum(path == "/v1/batch" for _, path, _ in server.requests)
 
 
 class HttpClientTest(unittest.TestCase):
@@ -172,6 +183,46 @@ class HttpClientTest(unittest.TestCase):
         server.respond = lambda _: (307, {"Location": f"http://{elsewhere.address}/"}, b"")
         self.ouro(1, "get", "b", "k", "--node", server.address, OURO_TOKEN=TOKEN)
         self.assertEqual(elsewhere.requests, [])
+
+    def test_tools_send_requests_only_to_the_named_nodes(self):
+        down, named, member = self.server(), self.server(), self.server()
+        ring = json.dumps({"nodes": [{"http": f"http://{each.address}"} for each in (named, member)]}).encode()
+        listing = b'{"items":[{"key":"k"}]}'
+
+        def respond(request):
+            """The first response would start discovery, and the later ones failover."""
+            if request.path == "/v1/ring" or request.path.startswith("/v1/kv/"):
+                return 200, {}, ring if request.path == "/v1/ring" else listing
+            if len(named.requests) == 1:
+                return 200, {}, b'{"lease":"1","cluster":"1","time_us":1,"era":0,"nodes":2,"feature_level":3,' \
+                                b'"unreachable":[]}'
+            return full_problem(503, "overloaded", True) if len(named.requests) < 4 else full_problem(403, "forbidden")
+
+        down.respond, named.respond = lambda _: full_problem(503, "overloaded", True), respond
+        nodes = f"{down.address},{named.address}"
+        for command in (["import", "-"], ["export", "b"], ["backup", "create", self.root / "named"],
+                        ["lock", "b", "job", "--", "true"]):
+            with self.subTest(command):
+                named.requests.clear()
+                self.ouro(7, *command, stdin=RECORD, OURO_NODE=nodes, OURO_TOKEN=TOKEN)
+                self.assertGreaterEqual(len(named.requests), 4)
+                self.assertEqual({headers["Authorization"] for _, _, headers in named.requests}, {f"Bearer {TOKEN}"})
+                self.assertNotIn("/v1/ring", [path for _, path, _ in named.requests])
+                self.assertEqual(member.requests, [])
+
+    def test_an_import_does_not_repeat_a_batch_whose_response_is_lost(self):
+        first, second = self.server(), self.server()
+        first.respond = lambda request: (200, {}, b"{}") if request.command == "GET" else None
+        self.ouro(6, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
+        self.assertEqual((batches(first), batches(second)), (1, 0))
+
+    def test_an_import_tries_a_refused_batch_or_operation_six_times(self):
+        refusal = full_problem(503, "overloaded", True)
+        for code, response in ((5, refusal), (1, (200, {}, b'{"results":[%s]}' % refusal[2]))):
+            server = self.server()
+            server.respond = lambda _, response=response: response
+            self.assertIn("overloaded", self.ouro(code, "import", "-", "--node", server.address, stdin=RECORD))
+            self.assertEqual(batches(server), 6)
 
     def test_a_write_is_not_resent_when_its_reused_connection_dies(self):
         server = self.server()

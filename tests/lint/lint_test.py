@@ -225,6 +225,11 @@ class Sources(Lint):
         self.rejects(check_sources, {"base/a.cpp": one + "Z::Z() {}\n"}, "901 lines")
         self.rejects(check_sources, {"base/a.cpp": one + "int x;\n" * 101}, "1001 lines")
 
+    def test_a_source_is_listed_once(self):
+        files = {"net/a.cpp": "", "net/meson.build": "files('a.cpp')\n", "include/ouro/a.hpp": HEADER}
+        self.accepts(check_sources, {**files, "include/meson.build": "files('a.cpp')  # '../net/a.cpp'\n"})
+        self.rejects(check_sources, {**files, "include/meson.build": "files('../net/a.cpp')\n"}, "also listed in")
+
     def test_a_class_has_one_source(self):
         self.rejects(check_sources, {"base/a.cpp": "X::X() {}\n", "base/b.cpp": "void X::f() {}\n"}, "X also has")
         self.accepts(check_sources, {"base/a.cpp": "X::X() {}\n", "ring/b.cpp": "void X::f() {}\n"})

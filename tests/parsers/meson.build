@@ -14,7 +14,7 @@ if get_option('b_sanitize').contains('address')
       'api/strong/request_json', 'api/strong/response_json', 'api/http/json_parser', 'api/http/meta_json'],
     'security_decoders': ['security/jose_json', 'security/name_map', 'security/public_key', 'security/token'],
     'file_decoders': [
-      'backup/format/digest', 'backup/format/envelope', 'backup/format/manifest', 'backup/operations/restore_plan',
+      'backup/format/envelope', 'backup/format/manifest', 'backup/operations/restore_plan',
       'backup/format/patch',
       'backup/store/s3_xml', 'cli/interchange/batch_operation', 'cli/interchange/csv_records',
       'cli/interchange/csv_scanner', 'cli/interchange/json_records', 'cli/interchange/json_scanner',

@@ -90,7 +90,7 @@ Result<std::string> open_object(const Envelope& envelope, const MasterKey* key,
   return decompress(frame, size_max);
 }
 
-Digest chunk_id(std::string_view content, const MasterKey* key) {
+Sha256Digest chunk_id(std::string_view content, const MasterKey* key) {
   if (key == nullptr) return sha256(content);
   return hmac_sha256(derive_key(key->secret, "ouro backup chunk id").view(), content);
 }

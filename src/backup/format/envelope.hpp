@@ -1,10 +1,10 @@
 // How an object of a backup is compressed, encrypted and checksummed. See docs/formats.md.
 #pragma once
 
-#include "backup/format/digest.hpp"
 #include "base/keyring.hpp"
 #include "base/random.hpp"
 #include "base/result.hpp"
+#include "base/sha256.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -49,6 +49,6 @@ Result<std::string> open_object(const Envelope& envelope, const MasterKey* key,
                                 std::size_t size_max = chunk_size_max);
 
 /// The name of a chunk: its SHA-256, or with a key an HMAC, which reveals nothing of the content.
-Digest chunk_id(std::string_view content, const MasterKey* key);
+Sha256Digest chunk_id(std::string_view content, const MasterKey* key);
 
 }  // namespace ouro::backup

@@ -2,12 +2,12 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "base/text.hpp"
 #include "runtime/time_text.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 #include <utility>
 
@@ -53,7 +53,7 @@ void put_bucket(std::string& out, std::string& ids, const BucketBackup& bucket, 
       check(chained || chunk.patches.empty());
       ids += view_of(chunk.id);
       if (!chained) continue;
-      for (const Digest& patch : chunk.patches) ids += view_of(patch);
+      for (const Sha256Digest& patch : chunk.patches) ids += view_of(patch);
       put_varint(out, chunk.patches.size());
       for (const std::uint64_t anchor : chunk.anchors) put_fixed(out, anchor);
     }
@@ -62,17 +62,18 @@ void put_bucket(std::string& out, std::string& ids, const BucketBackup& bucket, 
 
 /// Takes the ids of the chunk's objects from the front of `ids`, of which at most `spare` are
 /// patches.
-Chunk read_chain(Reader& reader, std::span<const Digest>& ids, bool chained, std::size_t spare) {
+Chunk read_chain(Reader& reader, std::span<const Sha256Digest>& ids, bool chained,
+                 std::size_t spare) {
   const std::size_t patches = chained ? reader.varint_up_to(std::min(chunk_patches_max, spare)) : 0;
-  const std::span<const Digest> own = ids.first(1 + patches);
+  const std::span<const Sha256Digest> own = ids.first(1 + patches);
   ids = ids.subspan(own.size());
-  Chunk chunk{own.front(), std::vector<Digest>(own.begin() + 1, own.end())};
+  Chunk chunk{own.front(), std::vector<Sha256Digest>(own.begin() + 1, own.end())};
   if (chained)
     for (std::uint64_t& anchor : chunk.anchors) anchor = reader.fixed<std::uint64_t>();
   return chunk;
 }
 
-BucketBackup read_bucket(Reader& reader, std::span<const Digest>& ids, bool chained) {
+BucketBackup read_bucket(Reader& reader, std::span<const Sha256Digest>& ids, bool chained) {
   BucketBackup bucket;
   bucket.info.name = read_text(reader, manifest_name_max);
   const std::uint64_t flags = reader.varint_up_to(3);
@@ -139,8 +140,9 @@ Result<ManifestIndex> read_index(const Envelope& envelope) {
   for (std::uint64_t left = reader.varint_up_to(manifest_missed_max); left > 0 && reader.ok();
        --left)
     summary.missed.emplace_back(read_text(reader, manifest_name_max));
-  index.chunks.resize(reader.rest().size() / sizeof(Digest));
-  for (Digest& chunk : index.chunks) std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
+  index.chunks.resize(reader.rest().size() / sizeof(Sha256Digest));
+  for (Sha256Digest& chunk : index.chunks)
+    std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
   if (!reader.finished() || (envelope.version == 2 && summary.founding == 0))
     return malformed_manifest();
   if (summary.buckets >
@@ -159,7 +161,7 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   manifest.era = reader.varint();
   manifest.access = read_text(reader, manifest_access_max);
   if (reader.varint() != manifest.summary.buckets) return malformed_manifest();
-  std::span<const Digest> ids = index->chunks;
+  std::span<const Sha256Digest> ids = index->chunks;
   while (manifest.buckets.size() < manifest.summary.buckets) {
     BucketBackup bucket = read_bucket(reader, ids, envelope.version == 2);
     const bool in_order =
@@ -180,14 +182,12 @@ std::string make_backup_id(std::uint64_t sequence, WallTime time, std::uint32_t 
 
 std::optional<std::uint64_t> sequence_of(std::string_view id) {
   constexpr std::string_view shape = "-00000000T000000Z-00000000";
-  std::uint64_t sequence = 0;
-  const auto [end, error] = std::from_chars(id.data(), id.data() + id.size(), sequence);
-  const std::string_view rest = id.substr(static_cast<std::size_t>(end - id.data()));
+  const std::string_view digits = id.substr(0, id.find('-'));
   const auto fits = [](char c, char wanted) {
     return wanted == '0' ? (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') : c == wanted;
   };
-  if (error != std::errc() || !std::ranges::equal(rest, shape, fits)) return std::nullopt;
-  return sequence;
+  if (!std::ranges::equal(id.substr(digits.size()), shape, fits)) return std::nullopt;
+  return parse_integer<std::uint64_t>(digits);
 }
 
 }  // namespace ouro::backup

@@ -35,8 +35,8 @@ using Anchors = std::array<std::uint64_t, 3>;
 
 /// Consecutive records: those of the object `id`, with the patches applied in order.
 struct Chunk {
-  Digest id{};
-  std::vector<Digest> patches{};
+  Sha256Digest id{};
+  std::vector<Sha256Digest> patches{};
   Anchors anchors{};  ///< Of the patched records.
 
   bool operator==(const Chunk&) const = default;
@@ -93,7 +93,7 @@ std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random
 
 struct ManifestIndex {
   Summary summary{};
-  std::vector<Digest> chunks{};  ///< The objects of all segments, patches included.
+  std::vector<Sha256Digest> chunks{};  ///< The objects of all segments, patches included.
 };
 /// Errors: corruption, unsupported.
 Result<ManifestIndex> read_index(const Envelope& envelope);

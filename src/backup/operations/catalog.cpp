@@ -1,11 +1,11 @@
 #include "backup/operations/catalog.hpp"
 
 #include "backup/store/directory_store.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 #include <utility>
@@ -48,7 +48,7 @@ const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Su
 }  // namespace
 
 Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
-                                               const std::vector<Digest>* present) {
+                                               const std::vector<Sha256Digest>* present) {
   const Result<std::vector<std::string>> ids = repository.backup_ids();
   if (!ids) return ids.error();
   std::vector<CatalogEntry> catalog;
@@ -62,7 +62,7 @@ Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
     entry.summary = index ? std::move(index->summary) : Summary{id};
     if (!index) entry.damage = index.error().message;
     if (!index || present == nullptr) continue;
-    for (const Digest& chunk : index->chunks)
+    for (const Sha256Digest& chunk : index->chunks)
       entry.missing_chunks += std::ranges::binary_search(*present, chunk) ? 0 : 1;
   }
   return catalog;
@@ -72,7 +72,8 @@ Result<ChunkInventory> list_chunks(Repository& repository) {
   ChunkInventory inventory;
   const Status listed = repository.for_each("chunks/", [&inventory](const StoredObject& object) {
     const std::size_t marker = object.name.find(partial_marker);
-    const std::optional<Digest> id = chunk_in_name(std::string_view(object.name).substr(0, marker));
+    const std::optional<Sha256Digest> id =
+        chunk_in_name(std::string_view(object.name).substr(0, marker));
     if (id && marker == std::string::npos) inventory.chunks.push_back(*id);
     if (id && marker != std::string::npos) inventory.partials.push_back(object.name);
   });
@@ -88,12 +89,10 @@ Result<std::vector<CatalogEntry>> list_backups(Repository& repository) {
 }
 
 Result<std::string> find_backup(const std::vector<std::string>& ids, const std::string& wanted) {
-  std::uint64_t sequence = 0;
-  const char* const end = wanted.data() + wanted.size();
-  const bool is_number = std::from_chars(wanted.data(), end, sequence).ptr == end;
+  const std::optional<std::uint64_t> sequence = parse_integer<std::uint64_t>(wanted);
   std::vector<std::string> found;
   for (const std::string& id : ids)
-    if (id == wanted || (is_number && sequence_of(id) == sequence)) found.push_back(id);
+    if (id == wanted || (sequence && sequence_of(id) == sequence)) found.push_back(id);
   if (found.size() == 1) return found.front();
   if (found.empty())
     return Error{ErrorCode::not_found, "there is no backup " + wanted + " at the destination"};

@@ -23,10 +23,10 @@ struct CatalogEntry {
 /// destination's chunks, or null to leave `missing_chunks` at 0. A manifest that the destination
 /// does not return, such as an archived one, is an error only if it returns none.
 Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
-                                               const std::vector<Digest>* present);
+                                               const std::vector<Sha256Digest>* present);
 
 struct ChunkInventory {
-  std::vector<Digest> chunks{};         ///< Sorted.
+  std::vector<Sha256Digest> chunks{};   ///< Sorted.
   std::vector<std::string> partials{};  ///< Files of chunk writes that did not finish.
 };
 Result<ChunkInventory> list_chunks(Repository& repository);

@@ -5,6 +5,7 @@
 #include "backup/operations/create.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -13,17 +14,17 @@ namespace ouro::backup {
 namespace {
 
 /// Removes the chunks of a manifest or checkpoint from the sorted `candidates`.
-void spare_chunks(std::vector<Digest> used, std::vector<Digest>& candidates) {
+void spare_chunks(std::vector<Sha256Digest> used, std::vector<Sha256Digest>& candidates) {
   std::ranges::sort(used);
   std::erase_if(candidates,
-                [&used](const Digest& id) { return std::ranges::binary_search(used, id); });
+                [&used](const Sha256Digest& id) { return std::ranges::binary_search(used, id); });
 }
 
 /// Spares the chunks of interrupted backups, and returns the checkpoints that are of no use: those
 /// that a finished backup supersedes, and damaged ones.
 Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
                                                    const std::vector<CatalogEntry>& catalog,
-                                                   std::vector<Digest>& candidates) {
+                                                   std::vector<Sha256Digest>& candidates) {
   const auto is_superseded = [&catalog](const Summary& checkpoint) {
     return std::ranges::any_of(catalog, [&checkpoint](const CatalogEntry& entry) {
       return entry.summary.cluster == checkpoint.cluster &&
@@ -34,8 +35,7 @@ Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
   std::vector<std::string> names, useless;
   const Status listed = repository.for_each("checkpoints/", [&names](const StoredObject& object) {
     const bool hexadecimal =
-        object.name.find_first_not_of("0123456789abcdef", object.name.find('/') + 1) ==
-        std::string::npos;
+        is_lower_hex(std::string_view(object.name).substr(object.name.find('/') + 1));
     if (hexadecimal && object.name.size() == checkpoint_name(0).size())
       names.push_back(object.name);
   });
@@ -123,7 +123,7 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   const auto expired = backups_to_delete(repository, *catalog, options);
   if (!expired) return expired.error();
   PruneReport report{*expired};
-  std::vector<Digest>& unused = inventory->chunks;
+  std::vector<Sha256Digest>& unused = inventory->chunks;
   for (const CatalogEntry& entry : *catalog) {
     if (std::ranges::count(report.deleted, entry.summary.id) > 0) continue;
     Result<ManifestIndex> index = repository.read_index(manifest_name(entry.summary.id));

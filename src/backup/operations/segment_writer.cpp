@@ -101,7 +101,7 @@ Result<bool> SegmentWriter::store_changes(const Chunk& earlier, std::string_view
   if (const Status flushed = flush_chunker(); !flushed) return flushed.error();
   written_.chunks_reused += 1 + chunk.patches.size();
   if (!patch.empty()) {
-    const Result<Digest> id = store(patch);
+    const Result<Sha256Digest> id = store(patch);
     if (!id) return id.error();
     chunk.patches.push_back(*id);
   }
@@ -119,13 +119,13 @@ Status SegmentWriter::store_in_full(std::string_view records) {
 Status SegmentWriter::flush_chunker() {
   if (chunker_.empty()) return {};
   const std::string records = chunker_.take();
-  const Result<Digest> id = store(records);
+  const Result<Sha256Digest> id = store(records);
   if (!id) return id.error();
   written_.segment.chunks.push_back({*id, {}, anchors_of(records)});
   return {};
 }
 
-Result<Digest> SegmentWriter::store(std::string_view content) {
+Result<Sha256Digest> SegmentWriter::store(std::string_view content) {
   const Result<Repository::StoredChunk> stored = repository_.store_chunk(content);
   if (!stored) return stored.error();
   ++(stored->written > 0 ? written_.chunks_written : written_.chunks_reused);

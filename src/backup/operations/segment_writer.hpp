@@ -42,7 +42,7 @@ class SegmentWriter {
   Result<bool> store_changes(const Chunk& earlier, std::string_view records);
   Status store_in_full(std::string_view records);
   Status flush_chunker();
-  Result<Digest> store(std::string_view content);
+  Result<Sha256Digest> store(std::string_view content);
 
   Repository& repository_;
   const ChunkSizes sizes_;

@@ -10,9 +10,9 @@
 namespace ouro::backup {
 namespace {
 
-Digest chain_id(const Chunk& chunk) {
+Sha256Digest chain_id(const Chunk& chunk) {
   std::string ids(view_of(chunk.id));
-  for (const Digest& patch : chunk.patches) ids += view_of(patch);
+  for (const Sha256Digest& patch : chunk.patches) ids += view_of(patch);
   return sha256(ids);
 }
 

@@ -24,7 +24,7 @@ class ChunkVerifier {
  private:
   Repository& repository_;
   unsigned workers_;
-  std::map<Digest, std::string> known_;  // the damage of each chain; empty if it is intact
+  std::map<Sha256Digest, std::string> known_;  // the damage of each chain; empty if it is intact
 };
 
 struct VerifiedBackup {

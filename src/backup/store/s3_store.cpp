@@ -1,11 +1,11 @@
 #include "backup/store/s3_store.hpp"
 
-#include "backup/client_pool.hpp"
 #include "backup/format/envelope.hpp"
 #include "backup/store/credential_cache.hpp"
 #include "backup/store/s3_failure.hpp"
 #include "backup/store/s3_xml.hpp"
 #include "base/base64.hpp"
+#include "client/sdk/node_pool.hpp"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
@@ -46,6 +46,10 @@ std::string content_md5(std::string_view bytes) {
   return encode_base64({digest.data(), digest.size()}, Base64::standard);
 }
 
+client::Endpoint server_of(const net::HttpClientRequest& request) {
+  return {request.host, request.port, request.tls.has_value()};
+}
+
 /// A request before it is addressed and signed.
 struct S3Call {
   std::string_view method;
@@ -70,6 +74,7 @@ class S3Store final : public ObjectStore {
         prefix_(first.first.prefix),
         environment_(environment),
         credentials_(config.credentials, std::move(first.second), signing_time(), environment),
+        pool_({server_of(first.first.origin)}),
         location_(std::move(first.first)) {}
 
   Result<std::string> get(const std::string& name) override { return send({"GET", name}); }
@@ -129,8 +134,9 @@ class S3Store final : public ObjectStore {
       net::HttpClientRequest request = request_for(call, where);
       request.stall_timeout = stall_timeout;
       sign_request(request, credentials, where.region, signing_time());
-      Result<net::HttpClientResponse> response = clients_.with_client(
-          [&request](net::HttpClient& client) { return client.send(request); });
+      sdk::NodePool::Connection connection = pool_.take_connection(server_of(request), false);
+      Result<net::HttpClientResponse> response = connection.http->send(request);
+      pool_.return_connection(server_of(request), std::move(connection));
       // Corruption means a damaged object to the callers, and a garbled response is not one.
       if (!response && response.error().code == ErrorCode::corruption)
         return Error{ErrorCode::io, response.error().message};
@@ -202,7 +208,7 @@ class S3Store final : public ObjectStore {
   const std::string prefix_;
   Environment& environment_;
   CredentialCache credentials_;
-  ClientPool<net::HttpClient> clients_{[] { return net::HttpClient(); }};
+  sdk::NodePool pool_;
   std::atomic<bool> authenticated_ = false;
 
   std::mutex mutex_;  // guards the rest

@@ -1,6 +1,7 @@
 #include "backup/store/sigv4.hpp"
 
-#include "backup/format/digest.hpp"
+#include "base/sha256.hpp"
+#include "base/text.hpp"
 #include "runtime/time_text.hpp"
 #include "runtime/url.hpp"
 
@@ -50,7 +51,7 @@ void sign_request(net::HttpClientRequest& request, const S3Credentials& credenti
   const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
   const std::string text =
       fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, to_hex(view_of(sha256(canonical))));
-  Digest key = hmac_sha256("AWS4" + credentials.secret_key, day);
+  Sha256Digest key = hmac_sha256("AWS4" + credentials.secret_key, day);
   for (const std::string& part : {region, std::string("s3"), std::string("aws4_request"), text})
     key = hmac_sha256(view_of(key), part);
   request.fields.emplace_back(

@@ -4,7 +4,6 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/interchange/batch_client.hpp"
 #include "cli/interchange/batch_operation.hpp"
@@ -71,8 +70,8 @@ class Draft {
 /// Reads a key, and writes a value in place of what the read returned.
 class KeyRevision {
  public:
-  KeyRevision(client::Client& client, const EditArguments& arguments)
-      : client_(client), arguments_(arguments), batches_(client, arguments.reach) {}
+  KeyRevision(const Connection& connection, const EditArguments& arguments)
+      : arguments_(arguments), batches_(connection, arguments.reach.timeout_ms) {}
 
   /// Returns an exit code. A key that does not exist has no values.
   int read(bool may_be_absent) {
@@ -108,7 +107,7 @@ class KeyRevision {
 
  private:
   int write_with_context(const StoredValue& value) {
-    const std::string context = found_.at("context"), once = new_idempotency_key();
+    const std::string context = found_.at("context"), once = sdk::new_idempotency_key();
     const std::optional<Json> result = batches_.run_one(
         put_operation({arguments_.bucket, arguments_.key, context, once, unix_time_ms()}, value),
         true);
@@ -121,8 +120,10 @@ class KeyRevision {
   }
 
   int write_if_same(const StoredValue& value) {
-    Request request{"PUT", client::key_target(arguments_.bucket, arguments_.key, {}), value.bytes};
-    auto& fields = request.fields;
+    sdk::Request request{.method = "PUT",
+                         .target = client::key_target(arguments_.bucket, arguments_.key, {}),
+                         .body = value.bytes};
+    auto& fields = request.headers;
     if (values_.empty())
       fields.emplace_back("If-None-Match", "*");
     else
@@ -142,7 +143,7 @@ class KeyRevision {
                 "change this key with ouro export and ouro import");
       return failed;
     }
-    const Result<client::Answer> answer = ask(client_, arguments_.reach, request);
+    const Result<client::Answer> answer = batches_.send(std::move(request));
     if (answer && answer->code == "precondition_failed") {
       say_error("the key was changed while you edited it, so nothing was stored", "edit it again");
       return conflict;
@@ -150,7 +151,6 @@ class KeyRevision {
     return answer && answer->ok() ? done : tell_failure(answer, true);
   }
 
-  client::Client& client_;
   const EditArguments& arguments_;
   BatchClient batches_;
   Json found_;
@@ -204,9 +204,9 @@ int edit_and_write(KeyRevision& revision, int code_if_unchanged) {
 }
 
 int edit(const EditArguments& arguments) {
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  KeyRevision revision(*client, arguments);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  KeyRevision revision(*connection, arguments);
   if (const int code = revision.read(true); code != done) return code;
   if (revision.values().size() <= 1) return edit_and_write(revision, done);
   say_error(
@@ -232,9 +232,9 @@ std::int64_t choose(const EditArguments& arguments, const KeyRevision& revision)
 }
 
 int resolve(const EditArguments& arguments) {
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  KeyRevision revision(*client, arguments);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  KeyRevision revision(*connection, arguments);
   if (const int code = revision.read(false); code != done) return code;
   const std::vector<StoredValue>& values = revision.values();
   if (values.size() <= 1) {

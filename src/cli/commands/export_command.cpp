@@ -26,10 +26,10 @@ struct ExportArguments : ScanArguments {
 /// its keys are read again in batches.
 class BucketExporter {
  public:
-  BucketExporter(const ExportArguments& arguments, client::Client& client, OutputFile& file)
+  BucketExporter(const ExportArguments& arguments, BatchClient& batches, OutputFile& file)
       : arguments_(arguments),
         file_(file),
-        batches_(client, arguments.reach),
+        batches_(batches),
         progress_("exporting keys of " + arguments.bucket, 0) {}
 
   /// Both return false after reporting a failure.
@@ -93,7 +93,7 @@ class BucketExporter {
 
   const ExportArguments& arguments_;
   OutputFile& file_;
-  BatchClient batches_;
+  BatchClient& batches_;
   Progress progress_;
   std::vector<Json> items_;
   std::size_t listed_bytes_ = 0;
@@ -102,11 +102,11 @@ class BucketExporter {
 };
 
 /// For a bucket of which nothing was exported: why its name may be wrong, or nothing.
-std::optional<std::string> doubt_about_bucket(client::Client& client,
+std::optional<std::string> doubt_about_bucket(BatchClient& batches, const Connection& connection,
                                               const ExportArguments& arguments) {
-  const std::optional<Json> properties =
-      bucket_properties(client, arguments.reach, arguments.bucket);
+  const std::optional<Json> properties = batches.bucket_properties(arguments.bucket);
   if (properties && properties->value("configured", false)) return std::nullopt;
+  client::Client client(connection.nodes, connection.credentials);
   const UsedBucketNames used = fetch_used_buckets(client, arguments.reach);
   if (used.names.contains(arguments.bucket)) return std::nullopt;
   return fmt::format("bucket \"{}\" {}", arguments.bucket,
@@ -121,13 +121,14 @@ bool holds_data(const std::string& file) {
 }
 
 int run_export(const ExportArguments& arguments) {
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  BatchClient batches(*connection, arguments.reach.timeout_ms);
   const Result<std::unique_ptr<OutputFile>> file = OutputFile::open(arguments.file);
   if (!file) return tell_failure(file.error(), false);
   std::uint64_t written = 0;
   {
-    BucketExporter exporter(arguments, *client, **file);
+    BucketExporter exporter(arguments, batches, **file);
     const int listed = for_each_key(arguments, arguments.snapshot,
                                     [&exporter](const Json& item) { return exporter.add(item); });
     if (listed == done) exporter.flush();
@@ -136,7 +137,7 @@ int run_export(const ExportArguments& arguments) {
     written = exporter.written();
   }
   std::optional<std::string> doubt;
-  if (written == 0) doubt = doubt_about_bucket(*client, arguments);
+  if (written == 0) doubt = doubt_about_bucket(batches, *connection, arguments);
   if (doubt && holds_data(arguments.file)) {
     say_error(*doubt + "; " + arguments.file + " was not replaced",
               "check the name with ouro bucket list, or delete the file first");

@@ -64,8 +64,8 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
 int run_import(const ImportArguments& arguments) {
   const Result<ImportOptions> options = import_options(arguments);
   if (!options) return tell_failure(options.error(), false);
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
   Result<ByteSource> source = open_input_file(arguments.file);
   const Result<std::unique_ptr<RecordReader>> reader =
       source ? open_records(*std::move(source), *options) : source.error();
@@ -73,7 +73,7 @@ int run_import(const ImportArguments& arguments) {
     say_error(escaped(reader.error().message), "");
     return failed;
   }
-  Importer importer(*client, arguments.reach, arguments.dry_run);
+  Importer importer(BatchClient(*connection, arguments.reach.timeout_ms), arguments.dry_run);
   const std::optional<Error> error = import_records(**reader, importer);
   say_lines(importer.summary());
   if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");

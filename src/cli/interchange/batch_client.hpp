@@ -2,7 +2,10 @@
 #pragma once
 
 #include "cli/commands/command_set.hpp"
+#include "cli/connection.hpp"
+#include "client/sdk/transport.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -17,8 +20,14 @@ constexpr std::size_t client_batch_bytes = std::size_t{1} << 20;
 
 class BatchClient {
  public:
-  /// Both must outlive the object.
-  BatchClient(client::Client& client, const Reach& reach) : client_(client), reach_(reach) {}
+  BatchClient(const Connection& connection, unsigned timeout_ms)
+      : transport_(connection.nodes, connection.credentials), timeout_(timeout_ms) {}
+
+  /// Sends any request, with failover and without retries. Its own timeout applies if it is longer.
+  Result<client::Answer> send(sdk::Request request);
+
+  /// The properties of a bucket, or nothing if they cannot be read.
+  std::optional<Json> bucket_properties(const std::string& bucket);
 
   /// Returns one result per operation, which may be a failure. Repeating may reorder operations, so
   /// no two may write the same key. If a whole request fails, reports it and returns nothing.
@@ -37,21 +46,17 @@ class BatchClient {
 
  private:
   std::optional<Json> post(const std::string& body, std::size_t count, bool writes);
+  /// Stops at the first part that fails.
+  Result<client::Answer> send_parts(const std::string& bucket,
+                                    const std::vector<std::string>& parts);
 
-  client::Client& client_;
-  const Reach& reach_;
+  sdk::Transport transport_;
+  std::chrono::milliseconds timeout_;
   int exit_code_ = 0;
 };
 
 /// A failed result as the response of a single request, for tell_failure().
 client::Answer answer_of_result(const Json& result);
-
-/// The properties of a bucket, or nothing if they cannot be read.
-std::optional<Json> bucket_properties(client::Client& client, const Reach& reach,
-                                      const std::string& bucket);
-
-/// A random key that makes one write safe to repeat.
-std::string new_idempotency_key();
 
 std::int64_t unix_time_ms();
 

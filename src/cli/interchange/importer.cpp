@@ -20,7 +20,7 @@ const BucketLimits& Importer::limits_of(const std::string& bucket) {
   if (const auto known = limits_.find(bucket); known != limits_.end()) return known->second;
   if (limits_.size() == cached_buckets_max) limits_.clear();
   BucketLimits& limits = limits_[bucket];
-  const std::optional<Json> properties = bucket_properties(client_, reach_, bucket);
+  const std::optional<Json> properties = batches_.bucket_properties(bucket);
   if (!properties) {
     if (dry_run_ && !std::exchange(limits_unknown_, true))
       say(
@@ -131,7 +131,7 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
       (record.values.size() > separate_writes_max && restore_level() >= 3))
     return restore(record, limits);
   for (auto value = record.values.rbegin(); !dry_run_ && value != record.values.rend(); ++value) {
-    const std::string once = new_idempotency_key();
+    const std::string once = sdk::new_idempotency_key();
     const std::optional<Json> result = batches_.run_one(
         put_operation({record.bucket, record.key, context, once, unix_time_ms()}, *value), true);
     if (!result) return false;
@@ -143,7 +143,7 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
 
 unsigned Importer::restore_level() {
   if (!restore_level_) {
-    const Result<client::Answer> answer = ask(client_, reach_, {"GET", "/v1/backup"});
+    const Result<client::Answer> answer = batches_.send({.target = "/v1/backup"});
     const Json info = answer && answer->ok() ? Json::parse(answer->body, nullptr, false) : Json();
     const bool usable = info.is_object() && info.value("time_state", "") != "stepped";
     restore_level_ = usable ? info.value("feature_level", 0U) : 0;

@@ -16,9 +16,7 @@ namespace ouro::cli {
 /// A dry run makes the same decisions as a real one and leaves out only the writes.
 class Importer {
  public:
-  /// `client` and `reach` must outlive the object.
-  Importer(client::Client& client, const Reach& reach, bool dry_run)
-      : client_(client), reach_(reach), batches_(client, reach), dry_run_(dry_run) {}
+  Importer(BatchClient batches, bool dry_run) : batches_(std::move(batches)), dry_run_(dry_run) {}
 
   /// Both return false after reporting a failure that ends the import. A rejected record does not.
   bool add(ImportRecord record);
@@ -48,8 +46,6 @@ class Importer {
   /// Returns whether the operation succeeded, and rejects the record if not.
   bool check_result(const Origin& origin, const Json& result);
 
-  client::Client& client_;
-  const Reach& reach_;
   BatchClient batches_;
   const bool dry_run_;
   std::map<std::string, BucketLimits> limits_;

@@ -2,19 +2,39 @@
 
 #include "cli/exit_code.hpp"
 #include "cli/lock/process_group.hpp"
-#include "cli/lock/retried_request.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "client/sdk/hedged_call.hpp"
 #include "net/os/this_process.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 namespace ouro::cli {
 namespace {
 
 using namespace std::chrono_literals;
+
+/// Time since boot. Unlike the steady clock it includes the time that the machine was suspended.
+using Uptime = std::chrono::milliseconds;
+
+Uptime uptime() {
+  timespec time{};
+  clock_gettime(CLOCK_BOOTTIME, &time);
+  return Uptime(time.tv_sec * 1000 + time.tv_nsec / 1'000'000);
+}
+
+/// When an attempt ends, the process gets SIGUSR1, which must be blocked. No connection is kept:
+/// the command would inherit it, and it would outlast a renewed client certificate.
+sdk::HedgedCall hedged_call(const sdk::Transport& transport, sdk::Request request,
+                            Uptime hedge_after) {
+  if (!request.body.empty()) request.headers.emplace_back("Content-Type", "application/json");
+  request.keep_alive = false;
+  request.sends_timeout = false;
+  return {transport, std::move(request), hedge_after, [] { notify(own_pid()); }};
+}
 
 std::string text_field_of(const client::Answer& answer, const char* name) {
   const Json document = Json::parse(answer.body, nullptr, false);
@@ -43,28 +63,25 @@ std::vector<std::string> connection_variables(const Reach& reach) {
 /// renewal was sent, and no longer.
 class LeaseKeeper {
  public:
-  LeaseKeeper(Connection connection, std::string target, Uptime ttl,
-              const RetriedRequest::Response& grant)
-      : connection_(std::move(connection)),
+  LeaseKeeper(sdk::Transport transport, std::string target, Uptime ttl, Uptime granted)
+      : transport_(std::move(transport)),
         target_(std::move(target)),
         ttl_(ttl),
-        renewed_(grant.sent),
-        node_(grant.node) {}
+        renewed_(granted) {}
 
   /// Renews if that is due; returns when to call again at the latest.
   Uptime poll() {
     if (ended_) return uptime() + ttl_;
     if (!renewal_ && uptime() >= renewed_ + ttl_ / 4)
-      renewal_.emplace(connection_, node_,
-                       RetriedRequest::Plan{"PUT", target_, "", ttl_ / 8, ttl_});
+      renewal_.emplace(
+          hedged_call(transport_, {.method = "PUT", .target = target_, .timeout = ttl_}, ttl_ / 8));
     if (!renewal_) return renewed_ + ttl_ / 4;
-    const std::optional<RetriedRequest::Response> response = renewal_->poll();
+    const std::optional<sdk::HedgedCall::Response> response = renewal_->poll(uptime());
     if (!response) return renewal_->next_attempt();
     renewal_.reset();
     ended_ = !response->answer.ok();
     failure_ = response->answer.detail;
     if (!ended_) renewed_ = response->sent;
-    node_ = response->node;
     return uptime();
   }
 
@@ -77,25 +94,22 @@ class LeaseKeeper {
   std::string loss() const { return ended_ ? failure_ : "no node renewed it in time"; }
 
   const std::string& target() const { return target_; }
-  /// The node that responded last.
-  std::size_t node() const { return node_; }
 
  private:
-  Connection connection_;
+  sdk::Transport transport_;
   std::string target_;
   Uptime ttl_;
   Uptime renewed_;
-  std::size_t node_;
-  std::optional<RetriedRequest> renewal_;
+  std::optional<sdk::HedgedCall> renewal_;
   bool ended_ = false;
   std::string failure_;
 };
 
 class LockedRun {
  public:
-  LockedRun(const LockArguments& arguments, Connection connection)
+  LockedRun(const LockArguments& arguments, const Connection& connection)
       : arguments_(arguments),
-        connection_(std::move(connection)),
+        transport_(connection.nodes, connection.credentials),
         bucket_(percent_encode(arguments.bucket, false)),
         ttl_(std::chrono::seconds(arguments.ttl_seconds)),
         timeout_(arguments.reach.timeout_ms) {}
@@ -121,17 +135,17 @@ class LockedRun {
   }
 
   /// Nothing at the deadline, after a signal, or if no node can be reached before there is a lease.
-  std::optional<RetriedRequest::Response> complete(RetriedRequest& request, Uptime deadline) {
+  std::optional<sdk::HedgedCall::Response> complete(sdk::HedgedCall& request, Uptime deadline) {
     while (uptime() < deadline && signal_ == 0) {
-      if (auto response = request.poll()) return response;
+      if (auto response = request.poll(uptime())) return response;
       if (!keeper_ && request.is_unreachable()) break;
       signal_ = wait_until(std::min(deadline, request.next_attempt()));
     }
     return std::nullopt;
   }
 
-  int report_failure(const RetriedRequest& request,
-                     const std::optional<RetriedRequest::Response>& response) const {
+  int report_failure(const sdk::HedgedCall& request,
+                     const std::optional<sdk::HedgedCall::Response>& response) const {
     if (signal_ != 0) return 128 + signal_;
     if (response) return tell_failure(response->answer, false);
     // Whatever was applied ends with the lease, so the outcome is not in doubt.
@@ -149,13 +163,15 @@ class LockedRun {
   std::optional<int> grant() {
     const std::string body = Json{{"ttl", arguments_.ttl_seconds}}.dump();
     const Uptime hedge_after = std::min<Uptime>(ttl_ / 4, 1s);
-    RetriedRequest request(connection_, 0,
-                           {"POST", "/v1/leases/" + bucket_, body, hedge_after, timeout_});
+    sdk::HedgedCall request = hedged_call(
+        transport_,
+        {.method = "POST", .target = "/v1/leases/" + bucket_, .body = body, .timeout = timeout_},
+        hedge_after);
     const auto response = complete(request, uptime() + timeout_);
     if (!response || !response->answer.ok()) return report_failure(request, response);
     lease_ = text_field_of(response->answer, "lease");
-    keeper_.emplace(connection_, "/v1/leases/" + bucket_ + "/" + percent_encode(lease_, false),
-                    ttl_, *response);
+    keeper_.emplace(transport_, "/v1/leases/" + bucket_ + "/" + percent_encode(lease_, false), ttl_,
+                    response->sent);
     return std::nullopt;
   }
 
@@ -171,8 +187,10 @@ class LockedRun {
         wait = std::clamp(std::chrono::round<std::chrono::seconds>(left), 0s, wait);
       }
       const std::string body = Json{{"lease", lease_}, {"wait", wait.count()}}.dump();
-      RetriedRequest request(connection_, keeper_->node(),
-                             {"POST", target, body, wait + 1s, wait + timeout_});
+      sdk::HedgedCall request = hedged_call(
+          transport_,
+          {.method = "POST", .target = target, .body = body, .timeout = wait + timeout_},
+          wait + 1s);
       const auto response = complete(request, uptime() + wait + timeout_);
       if (response && response->answer.code == "lease_not_found")
         return report_loss(response->answer.detail);
@@ -219,8 +237,8 @@ class LockedRun {
   bool revoke() {
     if (keeper_->has_ended()) return false;
     signal_ = 0;
-    RetriedRequest request(connection_, keeper_->node(),
-                           {"DELETE", keeper_->target(), "", 1s, timeout_});
+    sdk::HedgedCall request = hedged_call(
+        transport_, {.method = "DELETE", .target = keeper_->target(), .timeout = timeout_}, 1s);
     keeper_.reset();
     const auto response = complete(request, uptime() + std::min(lost_ ? 1s : ttl_, timeout_));
     if (!response && !lost_)
@@ -230,7 +248,7 @@ class LockedRun {
   }
 
   const LockArguments& arguments_;
-  Connection connection_;
+  sdk::Transport transport_;
   std::string bucket_;  // percent-encoded
   Uptime ttl_;
   Uptime timeout_;
@@ -244,10 +262,11 @@ class LockedRun {
 }  // namespace
 
 void run_with_lock(const LockArguments& arguments) {
-  Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
   if (!connection) net::end_process(tell_failure(connection.error(), false));
   block_relayed_signals();
-  net::end_process(LockedRun(arguments, *std::move(connection)).run());
+  // Attempts may still run on detached threads, so static objects must not be destroyed.
+  net::end_process(LockedRun(arguments, *connection).run());
 }
 
 }  // namespace ouro::cli

@@ -1,5 +1,6 @@
 #include <ouro/sdk/bucket.hpp>
 
+#include "base/text.hpp"
 #include "client/sdk/batch.hpp"
 #include "client/sdk/expiry.hpp"
 #include "client/sdk/json_codec.hpp"
@@ -8,7 +9,6 @@
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace ouro::sdk {
 namespace {
@@ -150,11 +150,9 @@ Outcome<std::int64_t> Bucket::add(std::string_view key, std::int64_t amount,
   add_parameter(request->target, "add", std::to_string(amount));
   const Outcome<Response> response = transport_->send(*request);
   if (!response) return noted(response.error());
-  std::int64_t sum = 0;
-  const char* const last = response->body.data() + response->body.size();
-  const auto [end, error] = std::from_chars(response->body.data(), last, sum);
-  if (error != std::errc() || end != last) return undecodable(*request, "the sum is not a number");
-  return sum;
+  const std::optional<std::int64_t> sum = parse_integer<std::int64_t>(response->body);
+  if (!sum) return undecodable(*request, "the sum is not a number");
+  return *sum;
 }
 
 Outcome<Entry> Bucket::update(std::string_view key,

@@ -1,8 +1,8 @@
 #include "client/sdk/expiry.hpp"
 
+#include "base/text.hpp"
 #include "client/sdk/retry.hpp"
 
-#include <charconv>
 #include <ctime>
 #include <string_view>
 
@@ -16,12 +16,12 @@ Outcome<void> check_ttl(const WriteOptions& options) {
 Outcome<std::optional<Expiry>> parse_expiry(const std::string& text) {
   if (text.empty()) return std::optional<Expiry>();
   std::tm time{};
-  unsigned milliseconds = 0;
   const char* const rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S.", &time);
-  if (rest == nullptr || std::string_view(rest).size() != 4 || rest[3] != 'Z' ||
-      std::from_chars(rest, rest + 3, milliseconds).ptr != rest + 3)
+  const std::string_view fraction = rest == nullptr ? "" : rest;
+  const std::optional<unsigned> milliseconds = parse_integer<unsigned>(fraction.substr(0, 3));
+  if (!milliseconds || fraction.size() != 4 || fraction.back() != 'Z')
     return Failure{Failure::Kind::not_applied, "bad_response", "cannot decode the expiry " + text};
-  return std::optional(Expiry(std::chrono::seconds(timegm(&time)) + Milliseconds(milliseconds)));
+  return std::optional(Expiry(std::chrono::seconds(timegm(&time)) + Milliseconds(*milliseconds)));
 }
 
 }  // namespace ouro::sdk

@@ -1,6 +1,7 @@
 #include "client/sdk/json_codec.hpp"
 
 #include "base/base64.hpp"
+#include "base/text.hpp"
 #include "client/sdk/expiry.hpp"
 
 #include <nlohmann/json.hpp>
@@ -261,7 +262,7 @@ Outcome<std::string> decode_id(std::string_view body, const char* field) {
   const Json object = Json::parse(body, nullptr, false);
   if (const auto found = object.find(field); found != object.end() && found->is_string()) {
     std::string id = found->get<std::string>();
-    if (!id.empty() && id.find_first_not_of("0123456789abcdef") == id.npos) return id;
+    if (!id.empty() && is_lower_hex(id)) return id;
   }
   return Failure{Failure::Kind::not_applied, "bad_response",
                  std::string("the response has no valid field \"") + field + "\""};

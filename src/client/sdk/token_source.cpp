@@ -22,11 +22,16 @@ Outcome<std::string> read_token_file(const std::string& path) {
   return token;
 }
 
-TokenSource::TokenSource(std::string token, std::string path, Logger log)
-    : path_(std::move(path)), log_(std::move(log)), latest_(std::move(token)), accepted_(latest_) {}
+TokenSource::TokenSource(std::string token, std::string path, Logger log,
+                         std::function<std::string()> provider)
+    : path_(std::move(path)),
+      log_(std::move(log)),
+      provider_(std::move(provider)),
+      latest_(std::move(token)),
+      accepted_(latest_) {}
 
 std::string TokenSource::current() {
-  if (path_.empty()) return latest_;
+  if (path_.empty()) return provider_ ? provider_() : latest_;
   Outcome<std::string> token = read_token_file(path_);
   const std::lock_guard guard(mutex_);
   if (!std::exchange(unusable_, !token) && !token && log_)
@@ -44,7 +49,7 @@ void TokenSource::note_accepted(const std::string& token) {
 std::optional<std::string> TokenSource::alternative_to(const std::string& rejected) {
   if (std::string token = current(); token != rejected) return token;
   const std::lock_guard guard(mutex_);
-  if (accepted_ != rejected) return accepted_;
+  if (!path_.empty() && accepted_ != rejected) return accepted_;
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include <ouro/sdk/log.hpp>
 #include <ouro/sdk/outcome.hpp>
 
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -17,8 +18,10 @@ Outcome<std::string> read_token_file(const std::string& path);
 /// Thread-safe.
 class TokenSource {
  public:
-  /// `token` is the fixed token if `path` is empty, and otherwise the file's present one.
-  TokenSource(std::string token, std::string path, Logger log);
+  /// `token` is the fixed token if `path` is empty, and otherwise the file's present one. A
+  /// `provider` replaces both; it is called for each request, on any thread.
+  TokenSource(std::string token, std::string path, Logger log,
+              std::function<std::string()> provider = {});
 
   /// Empty if there is none. While the file is missing or holds no token, the one that it held
   /// before.
@@ -31,6 +34,7 @@ class TokenSource {
  private:
   const std::string path_;
   const Logger log_;
+  const std::function<std::string()> provider_;
   std::mutex mutex_;  // guards everything below, which changes only if there is a file
   std::string latest_;
   std::string accepted_;

@@ -1,13 +1,14 @@
 #include "client/sdk/transport.hpp"
 
 #include "base/base64.hpp"
+#include "base/text.hpp"
+#include "client/answer.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "net/os/system_random.hpp"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <set>
 #include <thread>
@@ -29,10 +30,7 @@ std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes) {
 }
 
 Milliseconds retry_after(const net::HttpClientResponse& response) {
-  const std::string_view text = response.field("Retry-After");
-  unsigned seconds = 0;
-  if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), seconds);
-  return std::chrono::seconds(seconds);
+  return std::chrono::seconds(parse_integer<unsigned>(response.field("Retry-After")).value_or(0));
 }
 
 /// Without the query, which can hold keys.
@@ -56,6 +54,19 @@ std::optional<FailedAttempt> failure_of_attempt(const Result<net::HttpClientResp
   const ErrorDocument document = decode_error(response->status, response->body);
   if (!document.code.empty() && document.code == request.accepted_code) return std::nullopt;
   return classify(document);
+}
+
+Result<client::Answer> answer_of(Result<net::HttpClientResponse> response) {
+  if (!response) return response.error();
+  return client::read_answer(*std::move(response));
+}
+
+ClientOptions options_without_discovery(const client::Credentials& credentials) {
+  return {.token = credentials.token,
+          .ca_file = credentials.ca_file,
+          .cert_file = credentials.cert_file,
+          .key_file = credentials.key_file,
+          .discover = false};
 }
 
 }  // namespace
@@ -85,13 +96,19 @@ bool back_off(unsigned failures, TimePoint deadline, Milliseconds least,
   return true;
 }
 
-Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> seeds)
+Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> seeds,
+                          std::function<std::string()> token_provider)
     : options(std::move(given)),
-      tokens(options.token, options.token_file, options.log),
-      pool(shuffled(std::move(seeds))) {}
+      tokens(options.token, options.token_file, options.log, std::move(token_provider)),
+      pool(std::move(seeds)) {}
 
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
-    : shared_(std::make_shared<Shared>(std::move(options), std::move(seeds))),
+    : shared_(std::make_shared<Shared>(std::move(options), shuffled(std::move(seeds)), nullptr)),
+      timeout_(shared_->options.timeout) {}
+
+Transport::Transport(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
+    : shared_(std::make_shared<Shared>(options_without_discovery(credentials), std::move(nodes),
+                                       credentials.current_token)),
       timeout_(shared_->options.timeout) {}
 
 std::shared_ptr<Transport> Transport::with_timeout(Milliseconds timeout) const {
@@ -146,6 +163,27 @@ Outcome<Response> Transport::send(const Request& request) {
   return last;
 }
 
+Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
+  return answer_of(attempt_with_grace(node, request).response);
+}
+
+Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
+  const std::vector<client::Endpoint> order = nodes();
+  for (std::size_t tried = 0;;) {
+    Attempt last = attempt_with_grace(order[(first + tried) % order.size()], request);
+    if (++tried == order.size() || !last.failed ||
+        !may_fail_over(*last.failed, request.method == "GET"))
+      return answer_of(std::move(last.response));
+  }
+}
+
+Transport::Attempt Transport::attempt_with_grace(const client::Endpoint& node,
+                                                 const Request& request) {
+  constexpr Milliseconds response_grace = std::chrono::seconds(2);
+  return attempt(node, request, request.timeout.value_or(timeout_) + response_grace,
+                 request.reconnect);
+}
+
 void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
   shared_->pool.report_failure(node);
   if (suggests_cut_off(failure))
@@ -175,7 +213,8 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
-  if (response && !(failed && needs_reconnect(failed->failure, request.long_poll)))
+  if (response && request.keep_alive &&
+      !(failed && needs_reconnect(failed->failure, request.long_poll)))
     shared_->pool.return_connection(node, std::move(connection));
   if (options().log) {
     const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);

@@ -1,6 +1,8 @@
 // Sends a request to the cluster: retries, failover and node discovery.
 #pragma once
 
+#include "client/client.hpp"
+#include "client/credentials.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
 #include "client/sdk/token_source.hpp"
@@ -10,6 +12,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -23,7 +26,7 @@ namespace ouro::sdk {
 
 inline constexpr Milliseconds call_timeout_max = std::chrono::hours(24);
 
-/// A request that is safe to repeat.
+/// For Transport::send() and HedgedCall, a request must be safe to repeat.
 struct Request {
   std::string method = "GET";
   std::string target{};
@@ -40,6 +43,7 @@ struct Request {
   /// It waits for an event, and counts against the node's limit of such requests.
   bool long_poll = false;
   bool reconnect = false;     ///< The first attempt uses a new connection.
+  bool keep_alive = true;     ///< The connection is kept for later requests.
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
   /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
   std::optional<Milliseconds> timeout{};
@@ -64,10 +68,12 @@ std::string new_idempotency_key();
 bool back_off(unsigned failures, TimePoint deadline, Milliseconds least = {},
               const std::function<bool()>& cancelled = {});
 
-/// Shared by a Client and all that it hands out. Thread-safe.
+/// Shared by a Client and all that it hands out. Copies share nodes and connections. Thread-safe.
 class Transport {
  public:
   Transport(ClientOptions options, std::vector<client::Endpoint> seeds);
+  /// A transport without discovery: the credentials go only to `nodes`, which keep their order.
+  Transport(std::vector<client::Endpoint> nodes, const client::Credentials& credentials);
 
   /// A transport that shares everything else with this one.
   std::shared_ptr<Transport> with_timeout(Milliseconds timeout) const;
@@ -75,6 +81,13 @@ class Transport {
   /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
   Outcome<Response> send(const Request& request);
+
+  /// One attempt. It lasts up to two seconds longer than the request's timeout, so that the node's
+  /// deadline passes first. The errors are those of net::HttpClient.
+  Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
+  /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
+  /// `first`. Only a GET is repeated after an unknown outcome. Returns the last result.
+  Result<client::Answer> try_nodes(const Request& request, std::size_t first = 0);
 
   /// Moves later requests to the next node, and to new connections if this one may be cut off.
   void report_failure(const client::Endpoint& node, const Failure& failure);
@@ -93,7 +106,8 @@ class Transport {
 
  private:
   struct Shared {
-    Shared(ClientOptions given, std::vector<client::Endpoint> seeds);
+    Shared(ClientOptions given, std::vector<client::Endpoint> seeds,
+           std::function<std::string()> token_provider);
 
     const ClientOptions options;
     TokenSource tokens;
@@ -108,6 +122,7 @@ class Transport {
 
   Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
                   bool reconnect);
+  Attempt attempt_with_grace(const client::Endpoint& node, const Request& request);
   /// Sends `http` with the current token, and once more if there is an alternative to a rejected
   /// one.
   Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,

@@ -1,6 +1,5 @@
 #include "cli/connection.hpp"
 
-#include "cli/command_line.hpp"
 #include "cli/report.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
@@ -101,6 +100,11 @@ Status check_tls_files(const client::Credentials& credentials) {
 }
 
 }  // namespace
+
+std::string node_by_default() {
+  const std::string named = net::environment("OURO_NODE");
+  return named.empty() ? std::string(default_node_url) : named;
+}
 
 Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flags) {
   Connection connection;

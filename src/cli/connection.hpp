@@ -11,6 +11,12 @@
 
 namespace ouro::cli {
 
+constexpr std::string_view default_node_url = "http://127.0.0.1:7070";
+
+/// Whom commands ask that do not say it: OURO_NODE, or the usual port here. (Not by CLI11's own
+/// means: those let the variable win over --node where commands share a value.)
+std::string node_by_default();
+
 /// The flags that accompany --node. An empty one falls back to its environment variable.
 struct ConnectionFlags {
   std::string ca_file{};

@@ -1,19 +1,9 @@
-#include "api/http/version.hpp"
 #include "cli/command_line.hpp"
-#include "cli/commands/cluster_commands.hpp"
-#include "cli/commands/engine_commands.hpp"
-#include "cli/commands/key_commands.hpp"
-#include "cli/commands/recover_command.hpp"
-#include "cli/commands/ring_commands.hpp"
-#include "cli/demo/demo.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "net/os/this_process.hpp"
-#include "runtime/frame.hpp"
-#include "server/serve.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <cstdio>
@@ -21,42 +11,8 @@
 namespace ouro::cli {
 namespace {
 
-int run(const Usage& usage) {
-  if (usage.exit_code == done)
-    print_text(usage.text);
-  else
-    prompt(usage.text);
-  return usage.exit_code;
-}
-
-int run(const server::ServeCommand& command) {
-  const Result<server::Config> config = server::read_config(command);
-  if (config) return server::run_node(command, *config);
-  say_error(config.error().message, "");
-  return failed;
-}
-
-int run(const DemoCommand& command) { return run_demo(command); }
-int run(const DemoControlCommand& command) { return run_demo_control(command); }
-int run(const KeyCommand& command) { return run_key_command(command); }
-int run(const RingCommand& command) { return run_ring_command(command); }
-int run(const ClusterCommand& command) { return run_cluster_command(command); }
-int run(const RecoverCommand& command) { return run_recover_command(command); }
-int run(const EngineCommand& command) { return run_engine_command(command); }
-int run(const OtherCommand& command) { return command.run(); }
-
-int run(const VersionCommand& command) {
-  if (command.json)
-    print_text(
-        fmt::format("{{\"version\":\"{}\",\"wire_min\":{},\"wire_max\":{},\"compiler\":\"{}\"}}\n",
-                    api::version(), wire_version_min, wire_version_max, __VERSION__));
-  else
-    print_text(fmt::format("ouro {}\n", api::version()));
-  return done;
-}
-
-int run_command(const Command& command) try {
-  const int code = std::visit([](const auto& chosen) { return run(chosen); }, command);
+int run_command(const Action& action) try {
+  const int code = action();
   if (code != done || (std::fflush(stdout) == 0 && std::ferror(stdout) == 0)) return code;
   say_error("cannot write to standard output", "");
   return failed;

@@ -1,5 +1,6 @@
 #include "cli/report.hpp"
 
+#include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/terminal_text.hpp"
 
@@ -71,6 +72,17 @@ bool agreed(std::string_view question) {
   char answer[8] = "";
   if (std::fgets(answer, sizeof answer, stdin) == nullptr) return false;
   return answer[0] == 'y' || answer[0] == 'Y';
+}
+
+std::optional<int> refusal(std::string_view question, std::string_view hint) {
+  if (!is_terminal(standard_input)) {
+    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
+              hint);
+    return wrong_usage;
+  }
+  if (agreed(question)) return std::nullopt;
+  say("nothing was changed");
+  return failed;
 }
 
 std::string size_text(std::uint64_t bytes) {

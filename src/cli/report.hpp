@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,11 @@ void say_error(std::string_view what, std::string_view hint);
 
 /// Asks on standard error and reads the answer from standard input; true for a yes.
 bool agreed(std::string_view question);
+
+/// Asks like agreed(), and returns the exit code unless the answer is yes. Without a terminal it
+/// reports an error with `hint`, which says how to confirm with a flag.
+std::optional<int> refusal(std::string_view question,
+                           std::string_view hint = "pass --yes to confirm");
 
 /// "1.5 GiB", "12 bytes"
 std::string size_text(std::uint64_t bytes);

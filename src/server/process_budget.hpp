@@ -1,12 +1,12 @@
 // The limits on memory, CPUs and descriptors that a node's process runs within.
 #pragma once
 
-#include "base/byte_semaphore.hpp"
 #include "base/counters.hpp"
 #include "net/http/http_server.hpp"
 #include "net/os/machine_limits.hpp"
 #include "node/memory_plan.hpp"
 #include "runtime/resources.hpp"
+#include "runtime/semaphore.hpp"
 #include "server/config.hpp"
 
 #include <atomic>
@@ -56,9 +56,9 @@ class ProcessBudget {
   const std::string data_directory_;
   const std::size_t loops_;
   const node::MemoryPlan memory_;
-  const ByteSemaphore bodies_;
+  const Semaphore bodies_;
   const std::size_t watches_max_;
-  const ByteSemaphore waiting_;
+  const Semaphore waiting_;
   std::optional<std::uint64_t> exceeded_memory_limit_;
   Rejections for_files_;
   Rejections for_connections_;

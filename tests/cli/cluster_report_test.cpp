@@ -233,7 +233,7 @@ TEST_CASE("a cluster command is one request") {
   ClusterCommand command;
   command.what = What::status;
   CHECK(request_of(command).target == "/v1/cluster");
-  CHECK(!request_of(command).posts());
+  CHECK(request_of(command).method == "GET");
   command.what = What::replace;
   command.node = "n2";
   command.with = "n5";

@@ -1,7 +1,13 @@
 #include "cli/command_line.hpp"
 
 #include "base/suggest.hpp"
+#include "cli/commands/cluster_commands.hpp"
+#include "cli/commands/key_commands.hpp"
+#include "cli/commands/recover_command.hpp"
+#include "cli/demo/demo.hpp"
+#include "server/serve.hpp"
 #include "server/settings.hpp"
+#include "tests/cli/parsed_arguments.hpp"
 #include "tests/support/catch.hpp"
 
 #include <array>
@@ -12,16 +18,6 @@ using namespace ouro;
 using namespace ouro::cli;
 
 namespace {
-
-template <class T>
-T must_be(std::vector<std::string> arguments) {
-  const Command command = parse_command_line(std::move(arguments));
-  const auto* const usage = std::get_if<Usage>(&command);
-  const std::string text = usage != nullptr ? usage->text : "";
-  CAPTURE(text);
-  REQUIRE(std::holds_alternative<T>(command));
-  return std::get<T>(command);
-}
 
 std::string mistake(std::vector<std::string> arguments) {
   const auto usage = must_be<Usage>(std::move(arguments));
@@ -57,12 +53,12 @@ TEST_CASE("every setting has a flag, which says what it may be") {
     CAPTURE(flag);
     std::vector<std::string> line{"serve", flag};
     if (setting.kind != server::Setting::Kind::truth) line.push_back("?");
-    const Command command = parse_command_line(line);
-    if (const auto* const serve = std::get_if<server::ServeCommand>(&command)) {
+    const Action action = parse_command_line(line);
+    if (const auto* const serve = bound_arguments<server::ServeCommand>(action)) {
       CHECK(serve->settings.contains(setting.name));
     } else {
       CHECK((setting.kind == server::Setting::Kind::number || !setting.words.empty()));
-      CHECK(std::get<Usage>(command).text.find(flag) != std::string::npos);
+      CHECK(must_be<Usage>(line).text.find(flag) != std::string::npos);
     }
   }
 }
@@ -87,8 +83,8 @@ TEST_CASE("--node is stronger than the environment, whatever other commands ther
   const auto named = must_be<KeyCommand>({"get", "b", "k", "--node", "b:2"});
   const auto unnamed = must_be<KeyCommand>({"get", "b", "k"});
   REQUIRE(unsetenv("OURO_NODE") == 0);
-  CHECK(named.nodes == "b:2");
-  CHECK(unnamed.nodes == "a:1");
+  CHECK(named.reach.nodes == "b:2");
+  CHECK(unnamed.reach.nodes == "a:1");
 }
 
 TEST_CASE("put takes a bucket, a key and a value") {
@@ -98,13 +94,13 @@ TEST_CASE("put takes a bucket, a key and a value") {
   CHECK(put.value == "v");
   CHECK(put.content_type == "a/b");
   CHECK(put.w == 2u);
-  CHECK(put.nodes == "h:1");
+  CHECK(put.reach.nodes == "h:1");
   CHECK(has(mistake({"put", "b", "k"}), "VALUE is required"));
 }
 
 TEST_CASE("times have units") {
   const auto timeout = [](const char* text) {
-    return must_be<KeyCommand>({"get", "b", "k", "--timeout", text}).timeout_ms;
+    return must_be<KeyCommand>({"get", "b", "k", "--timeout", text}).reach.timeout_ms;
   };
   CHECK(timeout("500") == 500);
   CHECK(timeout("500ms") == 500);
@@ -194,7 +190,7 @@ TEST_CASE("cluster words name nodes and what shall become of them") {
   const auto leave = must_be<ClusterCommand>({"cluster", "leave", "n2", "--node", "db1"});
   CHECK(leave.what == What::leave);
   CHECK(leave.node == "n2");
-  CHECK(leave.nodes == "db1");
+  CHECK(leave.reach.nodes == "db1");
   const auto replace = must_be<ClusterCommand>({"cluster", "replace", "n2", "--with", "n5"});
   CHECK(replace.what == What::replace);
   CHECK(replace.with == "n5");

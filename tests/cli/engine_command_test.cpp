@@ -1,11 +1,11 @@
 // What `ouro engine ...` understands, and what it says of mistakes.
-#include "cli/command_line.hpp"
+#include "cli/commands/engine_commands.hpp"
+#include "tests/cli/parsed_arguments.hpp"
 #include "tests/support/catch.hpp"
 
 #include <cstdint>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace engine_command_test {
@@ -19,19 +19,12 @@ using Arguments = std::vector<std::string>;
 
 EngineCommand parsed(Arguments arguments) {
   arguments.insert(arguments.begin(), "engine");
-  const Command command = parse_command_line(std::move(arguments));
-  const auto* const usage = std::get_if<Usage>(&command);
-  const std::string text = usage != nullptr ? usage->text : "";
-  CAPTURE(text);
-  REQUIRE(std::holds_alternative<EngineCommand>(command));
-  return std::get<EngineCommand>(command);
+  return must_be<EngineCommand>(std::move(arguments));
 }
 
 Usage told(Arguments arguments) {
   arguments.insert(arguments.begin(), "engine");
-  const Command command = parse_command_line(std::move(arguments));
-  REQUIRE(std::holds_alternative<Usage>(command));
-  return std::get<Usage>(command);
+  return must_be<Usage>(std::move(arguments));
 }
 
 bool is_mistake(Arguments arguments, const std::string& about) {

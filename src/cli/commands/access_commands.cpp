@@ -4,7 +4,6 @@
 #include "base/base64.hpp"
 #include "base/shell_words.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "net/disk/posix_file_system.hpp"
@@ -15,8 +14,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-
-#include <unistd.h>
 
 #include <algorithm>
 #include <map>
@@ -172,14 +169,8 @@ CurrentUser current_user(const AccessArguments& arguments) {
 std::optional<int> confirm_loss_of_admin(const AccessArguments& arguments) {
   if (arguments.yes || arguments.reach.curl) return std::nullopt;
   const std::string fact = arguments.name + " is the only user with the role admin";
-  if (!is_terminal(STDIN_FILENO)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              fact + "; pass --yes to leave the cluster without one");
-    return wrong_usage;
-  }
-  if (agreed(fact + ". Leave the cluster without one?")) return std::nullopt;
-  say("nothing was changed");
-  return failed;
+  return refusal(fact + ". Leave the cluster without one?",
+                 fact + "; pass --yes to leave the cluster without one");
 }
 
 int run_user_set(const AccessArguments& arguments) {

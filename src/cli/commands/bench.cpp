@@ -1,6 +1,5 @@
 // `ouro bench`: how fast does this cluster serve?
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"

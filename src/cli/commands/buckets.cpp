@@ -4,7 +4,6 @@
 #include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
@@ -204,14 +203,8 @@ int say_what_drops(const BucketArguments& arguments) {
 /// How the command ends if the keys are not to go after all.
 std::optional<int> held_back(const BucketArguments& arguments) {
   if (arguments.yes || arguments.reach.curl) return std::nullopt;
-  if (!is_terminal(standard_input)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              "pass --yes to delete all keys of " + arguments.name);
-    return wrong_usage;
-  }
-  if (agreed("Delete all keys of " + arguments.name + "?")) return std::nullopt;
-  say("nothing was changed");
-  return failed;
+  return refusal("Delete all keys of " + arguments.name + "?",
+                 "pass --yes to delete all keys of " + arguments.name);
 }
 
 int drop_bucket(const BucketArguments& arguments) {

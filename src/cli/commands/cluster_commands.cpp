@@ -2,11 +2,8 @@
 
 #include "cli/commands/cluster_lost.hpp"
 #include "cli/commands/cluster_report.hpp"
-#include "cli/commands/curl_line.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
-#include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "client/client.hpp"
 
@@ -18,7 +15,6 @@
 namespace ouro::cli {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using What = ClusterCommand::What;
 using namespace std::chrono_literals;
 
@@ -49,25 +45,19 @@ Json stage_body(const ClusterCommand& command) {
   }
 }
 
-std::string hint_for(const client::Answer& answer) {
-  if (answer.indeterminate) return "the outcome is unknown: check ouro cluster status";
-  if (answer.code == "stale") return "review the current plan with ouro cluster plan";
-  if (answer.code == "busy") return "check the running change with ouro cluster status";
-  if (answer.code == "no_leader") return "check the nodes with ouro cluster status, then retry";
-  return access_hint(answer);
+/// Empty where the general hint fits.
+std::string hint_for(const Result<client::Answer>& answer, bool writes) {
+  if (exit_code_of(answer, writes) == indeterminate)
+    return "the outcome is unknown: check ouro cluster status";
+  if (!answer) return "";
+  if (answer->code == "stale") return "review the current plan with ouro cluster plan";
+  if (answer->code == "busy") return "check the running change with ouro cluster status";
+  if (answer->code == "no_leader") return "check the nodes with ouro cluster status, then retry";
+  return "";
 }
 
 int fail(const Result<client::Answer>& answer, bool writes) {
-  const int code = exit_code_of(answer, writes);
-  if (!answer)
-    say_error(answer.error().message, code == indeterminate
-                                          ? "the outcome is unknown: check ouro cluster status"
-                                          : access_hint(answer));
-  else
-    say_error(
-        answer->detail.empty() ? "the node returned an error without details" : answer->detail,
-        hint_for(*answer));
-  return code;
+  return tell_failure(answer, writes, hint_for(answer, writes));
 }
 
 int print(const Result<std::string>& text) {
@@ -78,13 +68,6 @@ int print(const Result<std::string>& text) {
   print_text(*text);
   std::fflush(stdout);
   return done;
-}
-
-Result<client::Answer> ask(client::Client& client, const ClusterRequest& request,
-                           std::chrono::milliseconds time) {
-  const Waiting waiting("waiting for " + request.target);
-  if (!request.posts()) return client.fetch(request.target, time);
-  return client.post(request.target, request.body, time);
 }
 
 /// What a running change waits for besides time. Nothing where nobody can tell: the rest of the
@@ -129,7 +112,7 @@ int follow(client::Client& client, bool json) {
 }
 
 Result<std::string> text_of(const ClusterCommand& command, const std::string& body) {
-  if (command.json) return body;
+  if (command.reach.json) return body;
   switch (command.what) {
     case What::status:
       return cluster_text(body);
@@ -145,42 +128,34 @@ Result<std::string> text_of(const ClusterCommand& command, const std::string& bo
 /// Shows what would be done and asks, where there is somebody to ask.
 std::optional<int> refused_to_commit(const ClusterCommand& command, client::Client& client) {
   if (command.yes) return std::nullopt;
-  if (!is_terminal(standard_input)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              "pass --yes to confirm; ouro cluster plan shows the plan");
-    return wrong_usage;
+  if (is_terminal(standard_input)) {
+    const Result<client::Answer> plan = client.post("/v1/cluster/plan", "{}", plan_timeout);
+    if (!plan || !plan->ok()) return fail(plan, false);
+    const Result<std::string> text = plan_text(plan->body);
+    if (!text) return print(text);
+    say_lines(*text);
   }
-  const Result<client::Answer> plan = client.post("/v1/cluster/plan", "{}", plan_timeout);
-  if (!plan || !plan->ok()) return fail(plan, false);
-  const Result<std::string> text = plan_text(plan->body);
-  if (!text) return print(text);
-  say_lines(*text);
-  if (agreed("Commit this plan?")) return std::nullopt;
-  say("nothing was changed");
-  return failed;
+  return refusal("Commit this plan?", "pass --yes to confirm; ouro cluster plan shows the plan");
 }
 
 /// Asks for the number first, so that a repeated command does not double twice.
 int double_arcs(const ClusterCommand& command, client::Client& client) {
   ClusterCommand look = command;
   look.dry_run = true;
-  const Result<client::Answer> before = ask(client, request_of(look), timeout);
+  const Result<client::Answer> before = ask(client, command.reach, request_of(look));
   if (!before || !before->ok()) return fail(before, false);
-  if (command.dry_run) return print(command.json ? before->body : doubling_text(before->body));
+  if (command.dry_run)
+    return print(command.reach.json ? before->body : doubling_text(before->body));
   const Result<std::string> text = doubling_text(before->body);
   if (!text) return print(text);
-  if (!command.json) say_lines(*text);
-  if (!command.yes && !is_terminal(standard_input)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              "pass --yes to confirm");
-    return wrong_usage;
-  }
-  if (!command.yes && !agreed("Double the number of arcs?")) return failed;
+  if (!command.reach.json) say_lines(*text);
+  if (!command.yes)
+    if (const auto code = refusal("Double the number of arcs?")) return *code;
   ClusterCommand exactly = command;
   exactly.arcs = Json::parse(before->body).at("arcs_after").get<std::uint32_t>();
-  const Result<client::Answer> doubled = ask(client, request_of(exactly), timeout);
+  const Result<client::Answer> doubled = ask(client, command.reach, request_of(exactly));
   if (!doubled || !doubled->ok()) return fail(doubled, true);
-  return print(command.json ? doubled->body : applied_text(doubled->body));
+  return print(command.reach.json ? doubled->body : applied_text(doubled->body));
 }
 
 std::string next_step(What what) {
@@ -206,70 +181,156 @@ bool only_looks(What what) {
 }
 
 int run(const ClusterCommand& command, client::Client& client) {
-  if (command.what == What::status && command.follow) return follow(client, command.json);
+  if (command.what == What::status && command.follow) return follow(client, command.reach.json);
   if (command.what == What::double_arcs) return double_arcs(command, client);
   if (command.what == What::commit)
     if (const std::optional<int> code = refused_to_commit(command, client)) return *code;
   if (command.what == What::lost && !confirm_lost(command, client)) return failed;
-  const bool plans = command.what == What::plan || command.what == What::commit;
-  const Result<client::Answer> answer =
-      ask(client, request_of(command), plans ? plan_timeout : timeout);
+  const Result<client::Answer> answer = ask(client, command.reach, request_of(command));
   if (!answer || !answer->ok()) return fail(answer, !only_looks(command.what));
   const std::string body =
       command.what == What::status ? status_with_versions(client, answer->body) : answer->body;
   if (const int code = print(text_of(command, body)); code != done) return code;
-  if (command.what == What::status && !command.json)
+  if (command.what == What::status && !command.reach.json)
     if (const auto progress = change_progress(answer->body); progress && progress->runs)
       return print(obstacles(client));
-  if (command.what == What::commit && command.follow) return follow(client, command.json);
+  if (command.what == What::commit && command.follow) return follow(client, command.reach.json);
   const bool goes_on = !only_looks(command.what) && !is_done_at_once(command.what);
-  if (goes_on && !command.json) say("hint: " + next_step(command.what));
+  if (goes_on && !command.reach.json) say("hint: " + next_step(command.what));
   return done;
+}
+
+int run_cluster_command(const ClusterCommand& command) {
+  return with_client(command.reach, request_of(command),
+                     [&command](client::Client& client) { return run(command, client); });
+}
+
+/// Declares the subcommands that send a request. They share their arguments.
+struct ClusterOperations {
+  CLI::App& group;
+  Chosen& chosen;
+  std::shared_ptr<ClusterCommand> arguments;
+
+  CLI::App& add(What what, const char* word, const char* help, const char* examples) const {
+    CLI::App& command = add_command(group, word, help, examples);
+    add_node(command, arguments->reach);
+    add_json_and_curl(command, arguments->reach);
+    command.preparse_callback([parsed = arguments, what](std::size_t) {
+      const bool plans = what == What::plan || what == What::commit;
+      parsed->what = what;
+      parsed->reach.timeout_ms = static_cast<unsigned>((plans ? plan_timeout : timeout).count());
+    });
+    on_chosen(command, chosen, arguments, run_cluster_command);
+    return command;
+  }
+};
+
+void add_stages(const ClusterOperations& operations) {
+  ClusterCommand& arguments = *operations.arguments;
+  const auto with_node = [&](What what, const char* word, const char* help,
+                             const char* examples) -> CLI::App& {
+    CLI::App& command = operations.add(what, word, help, examples);
+    command.add_option("NODE", arguments.node, "Node name")->required();
+    return command;
+  };
+  with_node(What::leave, "leave", "Stage the removal of a node; its data moves to the other nodes",
+            "  ouro cluster leave n2");
+  CLI::App& replace = with_node(What::replace, "replace",
+                                "Stage the replacement of a node by one that is waiting to join",
+                                "  ouro cluster replace n2 --with n4");
+  replace.add_option("--with", arguments.with, "Replacement node, which must be waiting to join")
+      ->required()
+      ->type_name("NODE");
+  CLI::App& weight =
+      with_node(What::weight, "weight", "Stage a change of a node's weight (its share of the data)",
+                "  ouro cluster weight n2 2");
+  weight.add_option("WEIGHT", arguments.weight)->required()->check(CLI::Range(1, 65535));
+  CLI::App& zone = with_node(What::zone, "zone", "Stage a change of a node's zone",
+                             "  ouro cluster zone n2 rack-b");
+  zone.add_option("ZONE", arguments.zone, "Failure domain, such as a rack; \"\" for none")
+      ->required();
+  with_node(What::unstage, "unstage", "Discard the staged change for a node",
+            "  ouro cluster unstage n2");
+  CLI::App& lost =
+      operations.add(What::lost, "lost", "Force-remove nodes that have failed permanently",
+                     "  ouro cluster lost n3");
+  lost.add_option("NODE", arguments.names, "Node names")->required();
+  lost.add_flag("--accept-data-loss", arguments.accept_data_loss,
+                "Proceed even if acknowledged writes may exist only on these nodes");
+  lost.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
 }
 
 }  // namespace
 
-ClusterRequest request_of(const ClusterCommand& command) {
+Request request_of(const ClusterCommand& command) {
+  Json body = Json::object();
   switch (command.what) {
     case What::status:
     case What::join:
-      return {"/v1/cluster", ""};
+      return {"GET", "/v1/cluster"};
     case What::plan:
-      return {"/v1/cluster/plan", "{}"};
+      return Request::post("/v1/cluster/plan", body);
     case What::commit:
-      return {"/v1/cluster/commit", Json{{"plan", command.plan}}.dump()};
-    case What::abort: {
-      Json body = Json::object();
+      body["plan"] = command.plan;
+      return Request::post("/v1/cluster/commit", body);
+    case What::abort:
       if (command.change) body["change"] = *command.change;
-      return {"/v1/cluster/abort", body.dump()};
-    }
-    case What::double_arcs: {
-      Json body = Json::object();
+      return Request::post("/v1/cluster/abort", body);
+    case What::double_arcs:
       if (command.arcs) body["arcs"] = *command.arcs;
       if (command.dry_run) body["dry_run"] = true;
-      return {"/v1/cluster/double", body.dump()};
-    }
+      return Request::post("/v1/cluster/double", body);
     default:
-      return {"/v1/cluster/stage", stage_body(command).dump()};
+      return Request::post("/v1/cluster/stage", stage_body(command));
   }
 }
 
-int print_curl_line(const ClusterRequest& request, const Connection& connection) {
-  if (!request.posts()) return print_curl_line(Request{"GET", request.target}, connection);
-  return print_curl_line(
-      Request{"POST", request.target, request.body, {{"Content-Type", "application/json"}}},
-      connection);
-}
-
-int run_cluster_command(const ClusterCommand& command) {
-  const Result<Connection> connection = connect(command.nodes, command.connection);
-  if (!connection) {
-    say_error(connection.error().message, "");
-    return wrong_usage;
-  }
-  if (command.curl) return print_curl_line(request_of(command), *connection);
-  client::Client client(connection->nodes, connection->credentials);
-  return run(command, client);
+void add_cluster(CLI::App& app, Chosen& chosen) {
+  CLI::App& command = add_command(
+      app, "cluster", "Show cluster status; stage, plan and commit topology changes",
+      "  ouro cluster status                        show members and the running change\n"
+      "  ouro cluster leave n2                      stage the removal of n2\n"
+      "  ouro cluster plan                          preview the staged changes\n"
+      "  ouro cluster commit --plan HASH            start the rebalance\n"
+      "  ouro cluster status -f                     follow it until it completes");
+  command.require_subcommand(1);
+  const ClusterOperations operations{command, chosen, std::make_shared<ClusterCommand>()};
+  ClusterCommand& arguments = *operations.arguments;
+  CLI::App& status = operations.add(What::status, "status", "Show members and topology changes",
+                                    "  ouro cluster status\n  ouro cluster status --follow");
+  status.add_flag("-f,--follow", arguments.follow, "Follow the running change until it completes");
+  operations.add(What::join, "join", "Show the nodes waiting to join, and how to add more",
+                 "  ouro cluster join");
+  add_stages(operations);
+  operations.add(What::plan, "plan", "Preview the data movement for the staged changes",
+                 "  ouro cluster plan\n  ouro cluster plan --json");
+  CLI::App& commit = operations.add(
+      What::commit, "commit", "Commit a plan and start the rebalance",
+      "  ouro cluster commit --plan HASH --follow   HASH is printed by ouro cluster plan");
+  commit.add_option("--plan", arguments.plan, "Hash printed by ouro cluster plan")
+      ->required()
+      ->type_name("HASH");
+  commit.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
+  commit.add_flag("-f,--follow", arguments.follow, "Follow the change until it completes");
+  CLI::App& abort =
+      operations.add(What::abort, "abort", "Abort the running topology change and roll it back",
+                     "  ouro cluster abort");
+  abort.add_option("--change", arguments.change, "Abort only if the running change has this ID");
+  CLI::App& twice = operations.add(
+      What::double_arcs, "double", "Double the number of arcs (partitions); moves no data",
+      "  ouro cluster double --dry-run\n  ouro cluster double --to 512 --yes");
+  twice.add_flag("--dry-run", arguments.dry_run, "Show the result without applying it");
+  twice.add_option("--to", arguments.arcs, "Proceed only if this is the resulting number of arcs")
+      ->type_name("ARCS");
+  twice.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
+  CLI::App& level = operations.add(
+      What::feature_level, "feature-level", "Raise the cluster's feature level; cannot be undone",
+      "  ouro cluster feature-level 2   after all nodes have been upgraded");
+  level
+      .add_option("LEVEL", arguments.level,
+                  "New feature level; ouro cluster status shows the current one")
+      ->required();
+  add_cluster_recover(command, chosen);
 }
 
 }  // namespace ouro::cli

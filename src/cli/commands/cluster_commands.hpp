@@ -1,25 +1,48 @@
 // `ouro cluster`: what the cluster is, and changes of it.
 #pragma once
 
-#include "cli/command_line.hpp"
+#include "cli/commands/command_set.hpp"
 
+#include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::cli {
 
-/// Does it and returns the exit code.
-int run_cluster_command(const ClusterCommand& command);
-
-/// The path that a command asks; its body if it is a POST, else empty.
-struct ClusterRequest {
-  std::string target;
-  std::string body;
-
-  bool posts() const { return !body.empty(); }
+struct ClusterCommand {
+  enum class What {
+    status,
+    join,
+    leave,
+    replace,
+    weight,
+    zone,
+    lost,
+    unstage,
+    plan,
+    commit,
+    abort,
+    double_arcs,
+    feature_level
+  } what = What::status;
+  std::string node;                ///< By name.
+  std::string with;                ///< replace
+  std::vector<std::string> names;  ///< lost
+  std::uint32_t weight = 1;
+  std::string zone;
+  std::string plan;  ///< commit: the hash.
+  std::optional<std::uint64_t> change;
+  bool accept_data_loss = false;
+  bool follow = false;
+  bool yes = false;
+  bool dry_run = false;               ///< double_arcs
+  std::optional<std::uint32_t> arcs;  ///< double_arcs: how many there will be.
+  std::uint32_t level = 0;            ///< feature_level
+  Reach reach;
 };
-ClusterRequest request_of(const ClusterCommand& command);
 
-/// Prints the curl command for it, and returns the exit code.
-int print_curl_line(const ClusterRequest& request, const Connection& connection);
+/// The request that carries `command` out.
+Request request_of(const ClusterCommand& command);
 
 }  // namespace ouro::cli

@@ -1,7 +1,7 @@
 // What `ouro cluster lost` does before it declares nodes lost.
 #pragma once
 
-#include "cli/command_line.hpp"
+#include "cli/commands/cluster_commands.hpp"
 #include "client/client.hpp"
 
 namespace ouro::cli {

@@ -1,8 +1,6 @@
 #include "cli/commands/command_set.hpp"
 
-#include "cli/command_line.hpp"
 #include "cli/commands/curl_line.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
@@ -17,6 +15,19 @@ namespace ouro::cli {
 namespace {
 
 bool writes(const Request& request) { return request.method != "GET"; }
+
+/// A 403 can also come from a read-only node or the origin check, which credentials do not change.
+bool denies_access(const client::Answer& answer) {
+  return answer.status == 401 ||
+         (answer.status == 403 && answer.code != "read_only" && answer.code != "foreign_origin");
+}
+
+std::string general_hint(const Result<client::Answer>& answer, int code) {
+  if (code == indeterminate)
+    return "the outcome is unknown: check the current state before retrying";
+  const std::string hint = access_hint(answer);
+  return hint.empty() && answer && answer->retryable ? "try again in a moment" : hint;
+}
 
 /// Converts a TTL with a unit to seconds. Returns an error message, which is empty on success.
 std::string convert_ttl(std::string& text) {
@@ -40,9 +51,10 @@ void on_chosen(CLI::App& command, Chosen& chosen, Action run) {
   command.callback([&chosen, run = std::move(run)] { chosen.action = run; });
 }
 
-void add_connection(CLI::App& command, std::string& nodes, ConnectionFlags& flags) {
-  nodes = node_by_default();
-  command.add_option("--node", nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
+void add_node(CLI::App& command, Reach& reach) {
+  ConnectionFlags& flags = reach.connection;
+  reach.nodes = node_by_default();
+  command.add_option("--node", reach.nodes, "Comma-separated nodes to connect to (also OURO_NODE)")
       ->type_name("URL|HOST:PORT")
       ->each([&flags](const std::string&) { flags.node_given = true; })
       ->capture_default_str();
@@ -56,10 +68,6 @@ void add_connection(CLI::App& command, std::string& nodes, ConnectionFlags& flag
            "Authenticate with this certificate (also OURO_CLIENT_CERT_FILE)");
   add_file("--client-key-file", flags.key_file,
            "Private key of that certificate (also OURO_CLIENT_KEY_FILE)");
-}
-
-void add_node(CLI::App& command, Reach& reach) {
-  add_connection(command, reach.nodes, reach.connection);
 }
 
 void add_nodes(CLI::App& command, Reach& reach) {
@@ -96,11 +104,19 @@ void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, b
       ->transform(CLI::Validator(convert, ""));
 }
 
-void add_reach(CLI::App& command, Reach& reach) {
-  add_nodes(command, reach);
-  command.add_flag("--json", reach.json, "Print the JSON response");
+void add_curl(CLI::App& command, Reach& reach) {
   command.add_flag("--curl", reach.curl,
                    "Print the equivalent curl command instead of sending the request");
+}
+
+void add_json_and_curl(CLI::App& command, Reach& reach) {
+  command.add_flag("--json", reach.json, "Print the JSON response");
+  add_curl(command, reach);
+}
+
+void add_reach(CLI::App& command, Reach& reach) {
+  add_nodes(command, reach);
+  add_json_and_curl(command, reach);
 }
 
 Request Request::post(std::string target, const Json& document) {
@@ -113,47 +129,109 @@ Result<client::Client> client_for(const Reach& reach) {
   return client::Client(connection->nodes, connection->credentials);
 }
 
+int with_client(const Reach& reach, const Request& request,
+                const std::function<int(client::Client&)>& run, const std::string& body_file) {
+  const Result<Connection> connection = connect(reach.nodes, reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  if (!reach.curl) {
+    client::Client client(connection->nodes, connection->credentials);
+    return run(client);
+  }
+  const Result<std::string> line = curl_line(request, *connection, body_file);
+  if (!line) return tell_failure(line.error(), false);
+  print_text(*line + "\n");
+  return done;
+}
+
 Result<client::Answer> ask(client::Client& client, const Reach& reach, const Request& request) {
   const Waiting waiting("waiting for " + request.method + " " + request.target);
   return client.send(request.method, request.target, request.body, request.fields,
                      std::chrono::milliseconds(reach.timeout_ms));
 }
 
-int tell_failure(const Result<client::Answer>& answer, bool writes) {
+int exit_code_of(const Result<client::Answer>& answer, bool writes) {
+  if (!answer) {
+    switch (answer.error().code) {
+      case ErrorCode::invalid_argument:
+      case ErrorCode::unsupported:
+        return wrong_usage;
+      case ErrorCode::untrusted:
+        return denied;
+      case ErrorCode::unreachable:
+        return unavailable;
+      case ErrorCode::connection_lost:
+      case ErrorCode::timeout:
+        return writes ? indeterminate : unavailable;
+      default:
+        return failed;
+    }
+  }
+  if (answer->ok()) return done;
+  if (answer->indeterminate) return indeterminate;
+  if (denies_access(*answer)) return denied;
+  switch (answer->status) {
+    case 404:
+      return not_found;
+    case 300:
+    case 409:
+    case 412:
+    case 428:
+      return conflict;
+    case 429:
+    case 503:
+    case 504:
+      return unavailable;
+    default:
+      return failed;
+  }
+}
+
+std::string access_hint(const Result<client::Answer>& answer) {
+  if (!answer && answer.error().code == ErrorCode::untrusted)
+    return "pass the cluster's CA with --ca-file, use a host name that the node's certificate "
+           "lists, and check --client-cert-file if you pass one";
+  if (!answer) return "";
+  if (answer->status == 429) {
+    const std::string_view seconds = answer->field("Retry-After");
+    return "the user's rate limit was exceeded: retry " +
+           (seconds.empty() ? "in a moment" : "in " + std::string(seconds) + " s");
+  }
+  if (!denies_access(*answer)) return "";
+  return answer->status == 401
+             ? "pass a valid token with --token-file or OURO_TOKEN, or a client certificate"
+             : "the user's roles do not grant this; ouro auth can explains the decision";
+}
+
+int tell_failure(const Result<client::Answer>& answer, bool writes, std::string_view hint,
+                 const std::string& subject) {
   const int code = exit_code_of(answer, writes);
-  std::string hint = access_hint(answer);
-  if (code == indeterminate)
-    hint = "the outcome is unknown: check the current state before retrying";
-  if (!answer)
-    say_error(answer.error().message, hint);
-  else
-    say_error(fmt::format("{} ({} {})",
-                          answer->detail.empty() ? "the node returned an error without details"
-                                                 : answer->detail,
-                          answer->status, answer->code),
-              hint.empty() && answer->retryable ? "try again in a moment" : hint);
+  const std::string what =
+      !answer ? answer.error().message
+              : fmt::format("{} ({} {}){}",
+                            answer->detail.empty() ? "the node returned an error without details"
+                                                   : answer->detail,
+                            answer->status, answer->code, subject.empty() ? "" : " for " + subject);
+  say_error(what, hint.empty() ? general_hint(answer, code) : std::string(hint));
   return code;
 }
 
 int ask_and_print(const Reach& reach, const Request& request, const Render& render) {
-  const Result<Connection> connection = connect(reach.nodes, reach.connection);
-  if (!connection) return tell_failure(connection.error(), false);
-  if (reach.curl) return print_curl_line(request, *connection);
-  client::Client client(connection->nodes, connection->credentials);
-  const Result<client::Answer> answer = ask(client, reach, request);
-  if (!answer || !answer->ok()) return tell_failure(answer, writes(request));
-  if (reach.json) {
-    print_text(fmt::format("{}{}", answer->body, answer->body.ends_with('\n') ? "" : "\n"));
+  return with_client(reach, request, [&](client::Client& client) -> int {
+    const Result<client::Answer> answer = ask(client, reach, request);
+    if (!answer || !answer->ok()) return tell_failure(answer, writes(request));
+    if (reach.json) {
+      print_text(fmt::format("{}{}", answer->body, answer->body.ends_with('\n') ? "" : "\n"));
+      return done;
+    }
+    try {
+      print_text(render(answer->body.empty() ? Json() : Json::parse(answer->body)));
+    } catch (const Json::exception&) {
+      say_error("cannot parse the response; the server may be a newer Ouro or another service",
+                "pass --json to print the raw response");
+      return failed;
+    }
     return done;
-  }
-  try {
-    print_text(render(answer->body.empty() ? Json() : Json::parse(answer->body)));
-  } catch (const Json::exception&) {
-    say_error("cannot parse the response; the server may be a newer Ouro or another service",
-              "pass --json to print the raw response");
-    return failed;
-  }
-  return done;
+  });
 }
 
 std::string duration_text(double seconds) {

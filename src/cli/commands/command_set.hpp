@@ -1,7 +1,11 @@
 // How do commands find their place in the tree, and what do those that ask a node have in common?
+//
+// The file that runs a command also declares it, in an add_*() function that cli/command_line.cpp
+// lists under a heading of the help.
 #pragma once
 
 #include "base/result.hpp"
+#include "cli/command_line.hpp"
 #include "cli/connection.hpp"
 #include "client/client.hpp"
 
@@ -14,15 +18,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace ouro::cli {
 
 using Json = nlohmann::ordered_json;
-
-/// Carries a command out and returns the exit code.
-using Action = std::function<int()>;
 
 /// Where a command says that it is the chosen one. Lives as long as the tree.
 struct Chosen {
@@ -36,6 +38,13 @@ CLI::App& add_command(CLI::App& parent, const std::string& word, const std::stri
 /// `run` is what the command does if it is chosen.
 void on_chosen(CLI::App& command, Chosen& chosen, Action run);
 
+/// The same for a function of the `arguments` that the command's options write to.
+template <class Arguments>
+void on_chosen(CLI::App& command, Chosen& chosen, std::shared_ptr<Arguments> arguments,
+               int (*run)(const Arguments&)) {
+  on_chosen(command, chosen, BoundAction<Arguments>{std::move(arguments), run});
+}
+
 /// Whom to ask and how to show the answer.
 struct Reach {
   std::string nodes;
@@ -44,8 +53,6 @@ struct Reach {
   bool curl = false;
   ConnectionFlags connection{};
 };
-/// --node, and the flags for TLS and authentication.
-void add_connection(CLI::App& command, std::string& nodes, ConnectionFlags& flags);
 /// --node, --timeout, --json, --curl.
 void add_reach(CLI::App& command, Reach& reach);
 /// The same without --json and --curl.
@@ -56,8 +63,12 @@ void add_timeout(CLI::App& command, unsigned& milliseconds, int most);
 void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds);
 /// The same, but it also takes the word "keep", which sets `keep`.
 void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, bool& keep);
-/// --node alone, for what waits as long as it takes.
+/// --node and the flags for TLS and authentication, for a command without --timeout.
 void add_node(CLI::App& command, Reach& reach);
+/// --curl.
+void add_curl(CLI::App& command, Reach& reach);
+/// --json and --curl.
+void add_json_and_curl(CLI::App& command, Reach& reach);
 
 struct Request {
   std::string method = "GET";
@@ -72,10 +83,23 @@ struct Request {
 /// The client for the nodes of --node. Error invalid_argument.
 Result<client::Client> client_for(const Reach& reach);
 
+/// Returns the exit code of `run`, which gets that client. With --curl, prints the command for
+/// `request` instead; see curl_line() for `body_file`.
+int with_client(const Reach& reach, const Request& request,
+                const std::function<int(client::Client&)>& run, const std::string& body_file = "");
+
 Result<client::Answer> ask(client::Client& client, const Reach& reach, const Request& request);
 
-/// Says on standard error why an answer is none, and returns the exit code.
-int tell_failure(const Result<client::Answer>& answer, bool writes);
+/// What an answer means to a script: see exit_code.hpp. `writes`: the request changes something.
+int exit_code_of(const Result<client::Answer>& answer, bool writes);
+
+/// What to do about a 401, 403 or 429, or a rejected certificate. Empty for other outcomes.
+std::string access_hint(const Result<client::Answer>& answer);
+
+/// Says on standard error why an answer is none, and returns the exit code. A `hint` replaces the
+/// general one. The message for an error response ends with `subject`, if there is one.
+int tell_failure(const Result<client::Answer>& answer, bool writes, std::string_view hint = "",
+                 const std::string& subject = "");
 
 /// A node's JSON as text for people. Throws Json::exception for what no node answers.
 using Render = std::function<std::string(const Json&)>;
@@ -97,13 +121,20 @@ std::string node_rows(const Json& document, std::vector<std::string> heading,
 void add_bench(CLI::App& app, Chosen& chosen);
 void add_buckets(CLI::App& app, Chosen& chosen);
 void add_bundle(CLI::App& debug, Chosen& chosen);
+void add_cluster(CLI::App& app, Chosen& chosen);
+void add_cluster_recover(CLI::App& cluster, Chosen& chosen);
 void add_config(CLI::App& app, Chosen& chosen);
+void add_demo(CLI::App& app, Chosen& chosen);
 void add_doctor(CLI::App& app, Chosen& chosen);
 void add_edit(CLI::App& app, Chosen& chosen);
+void add_engine(CLI::App& app, Chosen& chosen);
 void add_inspection(CLI::App& app, Chosen& chosen);
+void add_key_commands(CLI::App& app, Chosen& chosen);
 void add_operations(CLI::App& app, Chosen& chosen);
+void add_ring(CLI::App& app, Chosen& chosen);
 void add_scans(CLI::App& app, Chosen& chosen);
 void add_security(CLI::App& app, Chosen& chosen);
+void add_serve(CLI::App& app, Chosen& chosen);
 void add_shell(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
 void add_watch(CLI::App& app, Chosen& chosen);

@@ -1,6 +1,6 @@
 // `ouro config`: what a node can be told, and what one would run with.
 #include "cli/commands/command_set.hpp"
-#include "cli/commands/serve_flags.hpp"
+#include "cli/commands/serve_command.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"

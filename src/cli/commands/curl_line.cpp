@@ -1,8 +1,6 @@
 #include "cli/commands/curl_line.hpp"
 
 #include "base/shell_words.hpp"
-#include "cli/exit_code.hpp"
-#include "cli/report.hpp"
 #include "net/http/http_codec.hpp"
 
 #include <algorithm>
@@ -115,14 +113,6 @@ Result<std::string> curl_line(const Request& request, const Connection& connecti
   if (!connection.credentials.token.empty() && !has_request_field(request, "authorization"))
     line += curl_token_option(connection) + " ";
   return line + shell_command(words);
-}
-
-int print_curl_line(const Request& request, const Connection& connection,
-                    const std::string& body_file) {
-  const Result<std::string> line = curl_line(request, connection, body_file);
-  if (!line) return tell_failure(line.error(), false);
-  print_text(*line + "\n");
-  return done;
 }
 
 }  // namespace ouro::cli

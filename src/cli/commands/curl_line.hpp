@@ -22,8 +22,4 @@ std::string curl_token_option(const Connection& connection);
 Result<std::string> curl_line(const Request& request, const Connection& connection,
                               const std::string& body_file = "");
 
-/// Prints curl_line() or its error, and returns the exit code.
-int print_curl_line(const Request& request, const Connection& connection,
-                    const std::string& body_file = "");
-
 }  // namespace ouro::cli

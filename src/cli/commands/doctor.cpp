@@ -3,7 +3,6 @@
 #include "cli/commands/access_commands.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
-#include "cli/commands/key_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"

@@ -133,12 +133,9 @@ bool has_rewrite_state(const Json& document, const std::string& state) {
                              [&](const Json& node) { return node.value("rewrite", "") == state; });
 }
 
-int run_rewrite(const EncryptionArguments& arguments) {
-  const Request start = arguments.request("POST", "/v1/encryption/rewrite");
-  if (arguments.reach.curl) return ask_and_print(arguments.reach, start, encryption_table);
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  Result<client::Answer> answer = ask(*client, arguments.reach, start);
+int rewrite_and_wait(const EncryptionArguments& arguments, const Request& start,
+                     client::Client& client) {
+  Result<client::Answer> answer = ask(client, arguments.reach, start);
   bool started_everywhere = true;
   for (unsigned polls = 0, missed = 0;; ++polls) {
     if (!answer || !answer->ok()) return tell_failure(answer, false);
@@ -156,8 +153,15 @@ int run_rewrite(const EncryptionArguments& arguments) {
       return failed;
     }
     pause_for(rewrite_poll);
-    answer = ask(*client, arguments.reach, arguments.request("GET", "/v1/encryption"));
+    answer = ask(client, arguments.reach, arguments.request("GET", "/v1/encryption"));
   }
+}
+
+int run_rewrite(const EncryptionArguments& arguments) {
+  const Request start = arguments.request("POST", "/v1/encryption/rewrite");
+  return with_client(arguments.reach, start, [&](client::Client& client) {
+    return rewrite_and_wait(arguments, start, client);
+  });
 }
 
 std::string rewrite_command(const std::string& node) {

@@ -2,6 +2,8 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/command_set.hpp"
+#include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/engine_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -48,8 +50,6 @@ std::string command_line(const EngineCommand& command, const char* word,
   return shell_command(with_operands({invoked_as(), "engine", word}, {directory}, options));
 }
 
-}  // namespace
-
 int run_engine_command(const EngineCommand& command) {
   net::PosixFileSystem disk;
   EngineCommand plain = command;
@@ -75,6 +75,59 @@ int run_engine_command(const EngineCommand& command) {
       return run_repair(files, plain);
   }
   return failed;
+}
+
+CLI::App& add_offline(CLI::App& parent, Chosen& chosen,
+                      const std::shared_ptr<EngineCommand>& arguments, EngineCommand::What what,
+                      const char* help) {
+  const std::string word = word_of(what);
+  CLI::App& command = add_command(parent, word, help, "  ouro engine " + word + " ouro-data/data");
+  command
+      .add_option("DIR", arguments->directory,
+                  "Database directory: `data` or `meta` in a node's data directory")
+      ->required();
+  add_master_key_flags(command, arguments->key_file, arguments->key_command);
+  command.add_flag(
+      "--json", arguments->json,
+      what == EngineCommand::What::dump ? "Print one JSON object per line" : "Print JSON");
+  command.preparse_callback([arguments, what](std::size_t) { arguments->what = what; });
+  on_chosen(command, chosen, arguments, run_engine_command);
+  return command;
+}
+
+}  // namespace
+
+void add_engine(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<EngineCommand>();
+  CLI::App& command =
+      add_command(app, "engine", "Inspect, verify and repair the files of a stopped node",
+                  "  ouro engine stats ouro-data/data               show tables and sizes\n"
+                  "  ouro engine verify ouro-data/data              check for corruption\n"
+                  "  ouro engine repair ouro-data/data --dry-run    preview a repair");
+  command.require_subcommand(1);
+  using What = EngineCommand::What;
+  CLI::App& dump = add_offline(command, chosen, arguments, What::dump, "Print the entries");
+  dump.add_option("--table", arguments->table, "Print only this table")->type_name("NAME");
+  dump.add_option("--from", arguments->from,
+                  "Start at this key, written as dump prints it or in hexadecimal (0x...)")
+      ->type_name("KEY");
+  dump.add_option("--limit", arguments->limit, "Maximum number of entries to print")
+      ->check(CLI::NonNegativeNumber);
+  dump.add_flag("--keys-only", arguments->keys_only, "Omit values");
+  add_offline(command, chosen, arguments, What::verify, "Read all files and report corruption");
+  add_offline(command, chosen, arguments, What::stats,
+              "Show statistics for tables, levels and the write-ahead log");
+  CLI::App& repair = add_offline(command, chosen, arguments, What::repair,
+                                 "Repair a corrupt database so that it can be opened");
+  repair.add_flag("--dry-run", arguments->dry_run, "Show the repair plan without applying it");
+  repair.add_flag("--salvage", arguments->salvage,
+                  "Also recover log records that follow a corrupt region");
+  repair.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
+  repair
+      .add_option("--tables", arguments->tables,
+                  "All tables in creation order; required if no file records them")
+      ->type_name("NAME[:token]")
+      ->delimiter(',');
 }
 
 int run_verify(FileSystem& files, const EngineCommand& command) {

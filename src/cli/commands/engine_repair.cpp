@@ -3,7 +3,6 @@
 #include "cli/commands/engine_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
-#include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "engine/offline/repair.hpp"
 
@@ -47,15 +46,8 @@ int run_repair(FileSystem& files, const EngineCommand& command) {
   // With --json there is one object: what was done in the end.
   if ((is_last || !command.json) && !show(command, *plan)) return failed;
   if (is_last) return done;
-  if (!command.yes && !is_terminal(standard_input)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              "pass --yes to confirm, or --dry-run to show the plan");
-    return wrong_usage;
-  }
-  if (!command.yes && !agreed("Repair the database?")) {
-    say("nothing was changed");
-    return failed;
-  }
+  if (!command.yes)
+    if (const auto code = refusal("Repair the database?")) return *code;
   options.dry_run = false;
   const auto report = engine::repair(files, command.directory, options);
   if (!report) return tell_engine_error(files, command, report.error());

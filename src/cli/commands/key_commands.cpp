@@ -4,7 +4,6 @@
 #include "base/base64.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
-#include "cli/commands/curl_line.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -21,15 +20,13 @@
 namespace ouro::cli {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
 client::Options options_of(const KeyCommand& command) {
   client::Options options;
   options.r = command.r;
   options.w = command.w;
   options.consistency = command.consistency;
   options.ttl_seconds = command.ttl_seconds;
-  options.timeout = std::chrono::milliseconds(command.timeout_ms);
+  options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
   options.context = command.context;
   options.content_type = command.content_type;
   if (const auto& etag = command.if_match) {
@@ -68,22 +65,15 @@ Result<client::Answer> perform(const KeyCommand& command, client::Client& client
   return client.put(command.bucket, command.key, *std::move(value), options);
 }
 
-/// A 403 can also come from a read-only node or the origin check, which credentials do not change.
-bool denies_access(const client::Answer& answer) {
-  return answer.status == 401 ||
-         (answer.status == 403 && answer.code != "read_only" && answer.code != "foreign_origin");
-}
-
-std::string next_step(const client::Answer& answer, const KeyCommand& command) {
-  if (std::string hint = access_hint(answer); !hint.empty()) return hint;
-  if (answer.indeterminate)
+/// Empty where the general hint fits.
+std::string next_step(const Result<client::Answer>& answer, const KeyCommand& command) {
+  const bool writes = command.what != KeyCommand::What::get;
+  if (exit_code_of(answer, writes) == indeterminate)
     return "the write may or may not have been applied: read the key before retrying";
-  if (answer.code == "quorum_not_met")
-    return fmt::format(
-        "retry with {} 1, or see: {}", command.what == KeyCommand::What::get ? "-r" : "-w",
-        shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));
-  if (answer.retryable) return "retry in a moment";
-  return "";
+  if (!answer || answer->code != "quorum_not_met") return "";
+  return fmt::format(
+      "retry with {} 1, or see: {}", writes ? "-w" : "-r",
+      shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));
 }
 
 void tell_problem(const client::Answer& answer, const KeyCommand& command) {
@@ -95,10 +85,7 @@ void tell_problem(const client::Answer& answer, const KeyCommand& command) {
               "run `ouro resolve` to choose or merge them; or pass --siblings to print them as "
               "JSON, then put the merged value with their context");
   } else {
-    const std::string what =
-        answer.detail.empty() ? "the node returned an error without details" : answer.detail;
-    say_error(fmt::format("{} ({} {}) for {}", what, answer.status, answer.code, name),
-              next_step(answer, command));
+    tell_failure(answer, command.what != KeyCommand::What::get, next_step(answer, command), name);
   }
 }
 
@@ -147,15 +134,9 @@ std::string answer_json(const client::Answer& answer, bool reads) {
 
 int report(const Result<client::Answer>& answer, const KeyCommand& command) {
   const bool writes = command.what != KeyCommand::What::get;
+  if (!answer) return tell_failure(answer, writes, next_step(answer, command));
   const int code = exit_code_of(answer, writes);
-  if (!answer) {
-    say_error(answer.error().message,
-              code == indeterminate
-                  ? "the write may or may not have been applied: read the key before retrying"
-                  : access_hint(answer));
-    return code;
-  }
-  if (command.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
+  if (command.reach.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
   if (command.verbose) tell_details(*answer);
   const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
   if (!writes && shows && !write_value(answer->body)) {
@@ -166,89 +147,104 @@ int report(const Result<client::Answer>& answer, const KeyCommand& command) {
   return code;
 }
 
-int print_key_curl_line(const KeyCommand& command, const Connection& connection) {
+/// The file from which curl reads the value; empty if the value is typed.
+std::string curl_body_file(const std::string& typed) {
+  if (!typed.starts_with('@')) return typed == "-" ? typed : "";
+  const std::string file = typed.substr(1);
+  return file.empty() || file == "-" ? "./" + file : file;
+}
+
+/// What perform() sends.
+Request curl_request(const KeyCommand& command) {
   const client::Options options = options_of(command);
   Request request{"GET", client::key_target(command.bucket, command.key, options)};
-  if (command.what == KeyCommand::What::get) return print_curl_line(request, connection);
+  if (command.what == KeyCommand::What::get) return request;
   request.method = command.what == KeyCommand::What::put ? "PUT" : "DELETE";
   request.fields = options.fields;
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
   if (options.ttl_seconds)
     request.fields.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
-  if (command.value == "-") return print_curl_line(request, connection, "-");
-  if (command.value.starts_with('@')) {
-    const std::string file = command.value.substr(1);
-    return print_curl_line(request, connection, file.empty() || file == "-" ? "./" + file : file);
+  if (curl_body_file(command.value).empty()) request.body = command.value;
+  return request;
+}
+
+int run_key_command(const KeyCommand& command) {
+  const auto run = [&command](client::Client& client) {
+    return report(perform(command, client), command);
+  };
+  return with_client(command.reach, curl_request(command), run, curl_body_file(command.value));
+}
+
+/// The conditions that strong buckets support.
+void add_write_conditions(CLI::App& command, KeyCommand& key, bool puts) {
+  CLI::Option* const if_match = command.add_option(
+      "--if-match", key.if_match, "Only if the key has this ETag (strong buckets)");
+  if_match->type_name("ETAG");
+  const auto has_colon = [](const std::string& text) {
+    return std::string(text.find(':') == std::string::npos ? "expected NAME:TOKEN" : "");
+  };
+  command.add_option("--fence", key.fence, "Only while this token holds the lock (strong buckets)")
+      ->type_name("NAME:TOKEN")
+      ->check(has_colon);
+  if (!puts) return;
+  command.add_flag("--if-absent", key.if_absent, "Only if the key does not exist (strong buckets)")
+      ->excludes(if_match);
+  command.add_option("--lease", key.lease, "Delete the key when this lease ends (strong buckets)")
+      ->type_name("ID");
+}
+
+void add_key_command(CLI::App& app, Chosen& chosen, const std::string& word,
+                     const std::string& help, KeyCommand::What what) {
+  const auto arguments = std::make_shared<KeyCommand>();
+  KeyCommand& key = *arguments;
+  key.what = what;
+  key.reach.timeout_ms = 5000;
+  const bool puts = what == KeyCommand::What::put;
+  const bool gets = what == KeyCommand::What::get;
+  CLI::App& command = add_command(
+      app, word, help,
+      puts ? "  ouro put cities lisbon '{\"country\":\"PT\"}' --content-type application/json\n"
+             "  ouro put pictures cat @cat.png --content-type image/png\n"
+             "  date | ouro put notes now -"
+           : "  ouro " + word + " cities lisbon\n  ouro " + word +
+                 " cities lisbon --node 127.0.0.1:7071,127.0.0.1:7072");
+  command.add_option("BUCKET", key.bucket, "Letters, digits, '.', '_' and '-'")->required();
+  command.add_option("KEY", key.key, "1 to 4096 bytes; may contain slashes")->required();
+  if (puts) {
+    command.add_option("VALUE", key.value, "Text, @FILE, or - for standard input")->required();
+    command.add_option("--content-type", key.content_type, "Media type to store with the value");
+    add_ttl_or_keep(command, key.ttl_seconds, key.keep_ttl);
   }
-  request.body = command.value;
-  return print_curl_line(request, connection);
+  add_node(command, key.reach);
+  if (gets)
+    command.add_option("-r", key.r, "Number of replicas that must respond");
+  else
+    command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
+  command.add_option("--consistency", key.consistency, "Consistency level")
+      ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
+  if (!gets)
+    command.add_option(
+        "--context", key.context,
+        "Context from an earlier read; only the versions that it covers are replaced");
+  if (!gets) add_write_conditions(command, key, puts);
+  add_timeout(command, key.reach.timeout_ms, 60'000);
+  if (gets) command.add_flag("--siblings", key.siblings, "Print concurrent values as JSON");
+  command.add_flag("-v,--verbose", key.verbose,
+                   "Print details, such as the context, to standard error");
+  command.add_flag("--json", key.reach.json, "Print the response as JSON, including the context");
+  add_curl(command, key.reach);
+  on_chosen(command, chosen, arguments, run_key_command);
 }
 
 }  // namespace
 
-int run_key_command(const KeyCommand& command) {
-  const Result<Connection> connection = connect(command.nodes, command.connection);
-  if (!connection) {
-    say_error(connection.error().message, "");
-    return wrong_usage;
-  }
-  if (command.curl) return print_key_curl_line(command, *connection);
-  client::Client client(connection->nodes, connection->credentials);
-  return report(perform(command, client), command);
-}
-
-int exit_code_of(const Result<client::Answer>& answer, bool writes) {
-  if (!answer) {
-    switch (answer.error().code) {
-      case ErrorCode::invalid_argument:
-      case ErrorCode::unsupported:
-        return wrong_usage;
-      case ErrorCode::untrusted:
-        return denied;
-      case ErrorCode::unreachable:
-        return unavailable;
-      case ErrorCode::connection_lost:
-      case ErrorCode::timeout:
-        return writes ? indeterminate : unavailable;
-      default:
-        return failed;
-    }
-  }
-  if (answer->ok()) return done;
-  if (answer->indeterminate) return indeterminate;
-  if (denies_access(*answer)) return denied;
-  switch (answer->status) {
-    case 404:
-      return not_found;
-    case 300:
-    case 409:
-    case 412:
-    case 428:
-      return conflict;
-    case 429:
-    case 503:
-    case 504:
-      return unavailable;
-    default:
-      return failed;
-  }
-}
-
-std::string access_hint(const Result<client::Answer>& answer) {
-  if (!answer && answer.error().code == ErrorCode::untrusted)
-    return "pass the cluster's CA with --ca-file, use a host name that the node's certificate "
-           "lists, and check --client-cert-file if you pass one";
-  if (!answer) return "";
-  if (answer->status == 429) {
-    const std::string_view seconds = answer->field("Retry-After");
-    return "the user's rate limit was exceeded: retry " +
-           (seconds.empty() ? "in a moment" : "in " + std::string(seconds) + " s");
-  }
-  if (!denies_access(*answer)) return "";
-  return answer->status == 401
-             ? "pass a valid token with --token-file or OURO_TOKEN, or a client certificate"
-             : "the user's roles do not grant this; ouro auth can explains the decision";
+void add_key_commands(CLI::App& app, Chosen& chosen) {
+  using What = KeyCommand::What;
+  add_key_command(app, chosen, "get", "Read a value and write its bytes to standard output",
+                  What::get);
+  add_key_command(app, chosen, "put", "Store a value", What::put);
+  add_key_command(app, chosen, "del", "Delete a key", What::del);
 }
 
 }  // namespace ouro::cli

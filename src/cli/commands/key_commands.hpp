@@ -1,21 +1,35 @@
 // `ouro get`, `ouro put` and `ouro del`.
 #pragma once
 
-#include "cli/command_line.hpp"
-#include "client/client.hpp"
+#include "cli/commands/command_set.hpp"
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ouro::cli {
 
-/// Does it and returns the exit code. The value's bytes go to standard output, all else to standard
-/// error.
-int run_key_command(const KeyCommand& command);
-
-/// What an answer means to a script: see exit_code.hpp. `writes`: the command was put or del.
-int exit_code_of(const Result<client::Answer>& answer, bool writes);
-
-/// What to do about a 401, 403 or 429, or a rejected certificate. Empty for other outcomes.
-std::string access_hint(const Result<client::Answer>& answer);
+/// The value's bytes go to standard output, all else to standard error.
+struct KeyCommand {
+  enum class What { get, put, del } what = What::get;
+  std::string bucket;
+  std::string key;
+  std::string value;  ///< As typed: text, @FILE or -.
+  std::optional<std::string> content_type;
+  std::optional<std::string> context;
+  std::optional<unsigned> r;
+  std::optional<unsigned> w;
+  std::string consistency;
+  std::optional<std::uint64_t> ttl_seconds;
+  bool siblings = false;
+  bool verbose = false;
+  Reach reach;
+  // Conditions of a write to a strong bucket.
+  std::optional<std::string> if_match{};
+  bool if_absent = false;
+  std::optional<std::string> fence{};  ///< NAME:TOKEN
+  std::optional<std::string> lease{};
+  bool keep_ttl = false;  ///< --ttl keep
+};
 
 }  // namespace ouro::cli

@@ -48,12 +48,9 @@ std::string compaction_table(const Json& document) {
   });
 }
 
-int run_compact(const CompactArguments& arguments) {
-  const Request start = arguments.request("POST", "/v1/compact");
-  if (arguments.reach.curl) return ask_and_print(arguments.reach, start, compaction_table);
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  Result<client::Answer> answer = ask(*client, arguments.reach, start);
+int compact_and_wait(const CompactArguments& arguments, const Request& start,
+                     client::Client& client) {
+  Result<client::Answer> answer = ask(client, arguments.reach, start);
   for (unsigned missed = 0;;) {
     if (!answer || !answer->ok()) return tell_failure(answer, false);
     const Json document = Json::parse(answer->body, nullptr, false);
@@ -68,8 +65,15 @@ int run_compact(const CompactArguments& arguments) {
       return missed > 0 || incomplete ? failed : done;
     }
     pause_for(compaction_poll);
-    answer = ask(*client, arguments.reach, arguments.request("GET", "/v1/compaction"));
+    answer = ask(client, arguments.reach, arguments.request("GET", "/v1/compaction"));
   }
+}
+
+int run_compact(const CompactArguments& arguments) {
+  const Request start = arguments.request("POST", "/v1/compact");
+  return with_client(arguments.reach, start, [&](client::Client& client) {
+    return compact_and_wait(arguments, start, client);
+  });
 }
 
 }  // namespace

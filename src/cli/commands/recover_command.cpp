@@ -2,6 +2,8 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/command_set.hpp"
+#include "cli/commands/encryption_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -106,15 +108,7 @@ void advise(const RecoverCommand& command) {
 
 /// Nothing if it may go on.
 std::optional<int> refused(const RecoverCommand& command, const std::string& question) {
-  if (command.yes) return std::nullopt;
-  if (!is_terminal(standard_input)) {
-    say_error("confirmation required, but standard input is not a terminal; nothing was changed",
-              "pass --yes to confirm");
-    return wrong_usage;
-  }
-  if (agreed(question)) return std::nullopt;
-  say("nothing was changed");
-  return failed;
+  return command.yes ? std::nullopt : refusal(question);
 }
 
 int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& standing) {
@@ -171,8 +165,6 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
   return done;
 }
 
-}  // namespace
-
 int run_recover_command(const RecoverCommand& command) {
   Meta meta;
   const server::MasterKeySource keys{command.key_file, command.key_command};
@@ -186,6 +178,35 @@ int run_recover_command(const RecoverCommand& command) {
   const int printed = print(standing_text(*standing));
   if (printed == done) advise(command);
   return printed;
+}
+
+}  // namespace
+
+void add_cluster_recover(CLI::App& cluster, Chosen& chosen) {
+  const auto recover = std::make_shared<RecoverCommand>();
+  CLI::App& command = add_command(
+      cluster, "recover", "Recover from the loss of most voters, or restore a cluster from backups",
+      "  ouro cluster recover ouro-data                     show this node's state and the steps\n"
+      "  ouro cluster recover ouro-data --lead              on the survivor with the highest "
+      "position\n"
+      "  ouro cluster recover ouro-data --follow 1f2e@4.57  on the others, as printed by --lead\n"
+      "  ouro cluster recover ouro-data --from-backup       the same for restored directories");
+  command.add_option("DIR", recover->directory, "Data directory of a stopped node")->required();
+  auto* const lead = command.add_flag("--lead", recover->lead,
+                                      "Make this node the only voter of a new metadata group");
+  command
+      .add_option("--follow", recover->follow,
+                  "Discard this node's metadata log and follow the group that --lead printed")
+      ->type_name("GROUP")
+      ->excludes(lead);
+  command.add_flag("--from-backup", recover->from_backup,
+                   "All nodes were restored from copies of their data directories");
+  command.add_flag("--accept-log-loss", recover->accept_log_loss,
+                   "Follow even a leader whose log is behind this node's");
+  add_master_key_flags(command, recover->key_file, recover->key_command);
+  command.add_flag("--yes", recover->yes, "Do not prompt for confirmation");
+  command.add_flag("--json", recover->json, "Print JSON");
+  on_chosen(command, chosen, recover, run_recover_command);
 }
 
 }  // namespace ouro::cli

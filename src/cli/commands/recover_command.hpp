@@ -2,15 +2,23 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cli/command_line.hpp"
 #include "node/recovery.hpp"
 
 #include <string>
 
 namespace ouro::cli {
 
-/// Does it and returns the exit code. The node must be stopped.
-int run_recover_command(const RecoverCommand& command);
+/// `ouro cluster recover DIR`: on the directory of a node that is stopped.
+struct RecoverCommand {
+  std::string directory;
+  bool lead = false;
+  std::string follow;  ///< As typed; see parse_takeover().
+  bool accept_log_loss = false;
+  bool from_backup = false;
+  std::string key_file, key_command;  ///< Of an encrypted node.
+  bool yes = false;
+  bool json = false;
+};
 
 /// What --follow takes, such as "1f2e@4.57": the new group, and where the log of the survivor that
 /// leads it ended. Error invalid_argument.

@@ -1,8 +1,7 @@
 #include "cli/commands/ring_commands.hpp"
 
-#include "cli/commands/cluster_commands.hpp"
 #include "cli/commands/cluster_report.hpp"
-#include "cli/commands/key_commands.hpp"
+#include "cli/commands/command_set.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
@@ -18,14 +17,18 @@
 namespace ouro::cli {
 namespace {
 
-using Json = nlohmann::ordered_json;
+struct RingArguments {
+  Reach reach;
+  std::string bucket, key;
+  std::vector<std::string> down;   ///< Nodes by name, as if they were dead.
+  std::vector<std::string> leave;  ///< Nodes by name, as if they left.
+  std::vector<std::string> join;   ///< New nodes, each "ZONE" or "ZONE:WEIGHT".
+};
 
 constexpr std::size_t cells_max = 1024;
 constexpr std::size_t cells_per_line = 64;
 constexpr std::string_view letters =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-constexpr std::chrono::milliseconds timeout = std::chrono::seconds(5);
-constexpr std::chrono::milliseconds planning = std::chrono::seconds(62);
 
 Error not_understood() {
   return Error{ErrorCode::corruption,
@@ -83,12 +86,12 @@ Json seat_of(const std::string& text) {
   return seat;
 }
 
-std::string question_of(const RingCommand& command) {
+Json question_of(const RingArguments& command) {
   Json body = Json::object();
   if (!command.down.empty()) body["down"] = command.down;
   if (!command.leave.empty()) body["leave"] = command.leave;
   for (const std::string& node : command.join) body["join"].push_back(seat_of(node));
-  return body.dump();
+  return body;
 }
 
 std::string arcs_text(const Json& arcs, std::size_t total) {
@@ -110,10 +113,17 @@ std::string shard_outage_text(const Json& outage) {
                      unavailable.empty() ? "" : "\n" + aligned(rows));
 }
 
-Result<std::string> answer_text(const RingCommand& command, const std::string& json) {
-  if (command.json) return json;
-  if (command.what_if) return command.down.empty() ? imagined_text(json) : outage_text(json);
-  return command.locate ? locate_text(json) : ring_text(json);
+/// No request for the ring changes anything, whatever its method.
+int ask_about_ring(const Reach& reach, const Request& request,
+                   Result<std::string> (*render)(std::string_view)) {
+  return with_client(reach, request, [&](client::Client& client) -> int {
+    const Result<client::Answer> answer = ask(client, reach, request);
+    if (!answer || !answer->ok()) return tell_failure(answer, false);
+    const Result<std::string> text = reach.json ? answer->body : render(answer->body);
+    if (!text) return tell_failure(text.error(), false);
+    print_text(*text);
+    return done;
+  });
 }
 
 }  // namespace
@@ -161,31 +171,47 @@ Result<std::string> outage_text(std::string_view json) try {
   return not_understood();
 }
 
-int run_ring_command(const RingCommand& command) {
-  const Result<Connection> connection = connect(command.nodes, command.connection);
-  if (!connection) {
-    say_error(connection.error().message, "");
-    return wrong_usage;
+void add_ring(CLI::App& app, Chosen& chosen) {
+  const auto ring = std::make_shared<RingArguments>();
+  ring->reach.timeout_ms = 5000;
+  CLI::App& command = add_command(app, "ring", "Show data placement on the ring",
+                                  "  ouro ring show\n  ouro ring locate cities lisbon");
+  command.require_subcommand(1);
+  CLI::App& show =
+      add_command(command, "show", "Show the nodes and the arcs (partitions) that they own",
+                  "  ouro ring show\n  ouro ring show --json");
+  CLI::App& locate = add_command(command, "locate", "Show which nodes store a key",
+                                 "  ouro ring locate cities lisbon");
+  locate.add_option("BUCKET", ring->bucket)->required();
+  locate.add_option("KEY", ring->key)->required();
+  CLI::App& what_if = add_command(
+      command, "what-if", "Predict the effect of node failures or of a topology change",
+      "  ouro ring what-if --down n1 --down n2      availability with two nodes down\n"
+      "  ouro ring what-if --join b --join b:2      data moved to two new nodes in zone b\n"
+      "  ouro ring what-if --leave n3");
+  auto* const down = what_if.add_option("--down", ring->down, "Assume that this node is down");
+  what_if
+      .add_option("--join", ring->join,
+                  "Assume that a node joins in this zone, with an optional weight")
+      ->type_name("ZONE[:WEIGHT]")
+      ->excludes(down);
+  what_if.add_option("--leave", ring->leave, "Assume that this node leaves")->excludes(down);
+  for (CLI::App* const each : {&show, &locate, &what_if}) {
+    add_node(*each, ring->reach);
+    add_json_and_curl(*each, ring->reach);
   }
-  ClusterRequest request{"/v1/ring", ""};
-  if (command.locate) request.target = client::locate_target(command.bucket, command.key);
-  if (command.what_if) request = {"/v1/ring/what-if", question_of(command)};
-  if (command.curl) return print_curl_line(request, *connection);
-  client::Client client(connection->nodes, connection->credentials);
-  const Result<client::Answer> answer = request.posts()
-                                            ? client.post(request.target, request.body, planning)
-                                            : client.fetch(request.target, timeout);
-  if (!answer || !answer->ok()) {
-    say_error(answer ? answer->detail : answer.error().message, access_hint(answer));
-    return exit_code_of(answer, false);
-  }
-  const Result<std::string> text = answer_text(command, answer->body);
-  if (!text) {
-    say_error(text.error().message, "");
-    return failed;
-  }
-  print_text(*text);
-  return done;
+  on_chosen(show, chosen, [ring] {
+    return ask_about_ring(ring->reach, {"GET", "/v1/ring"}, ring_text);
+  });
+  on_chosen(locate, chosen, [ring] {
+    const Request request{"GET", client::locate_target(ring->bucket, ring->key)};
+    return ask_about_ring(ring->reach, request, locate_text);
+  });
+  on_chosen(what_if, chosen, [ring] {
+    ring->reach.timeout_ms = 62'000;  // the node computes a plan
+    return ask_about_ring(ring->reach, Request::post("/v1/ring/what-if", question_of(*ring)),
+                          ring->down.empty() ? imagined_text : outage_text);
+  });
 }
 
 }  // namespace ouro::cli

@@ -50,13 +50,12 @@ int call(const ApiArguments& arguments) {
   }
   if (!request.body.empty() && request.fields.empty())
     request.fields.emplace_back("Content-Type", "application/json");
-  if (arguments.reach.curl) return ask_and_print(arguments.reach, request, {});
-  Result<client::Client> client = client_for(arguments.reach);
-  if (!client) return tell_failure(client.error(), false);
-  const Result<client::Answer> answer = ask(*client, arguments.reach, request);
-  if (!answer || !answer->ok()) return tell_failure(answer, arguments.method != "GET");
-  print_data(answer->body);
-  return done;
+  return with_client(arguments.reach, request, [&](client::Client& client) -> int {
+    const Result<client::Answer> answer = ask(client, arguments.reach, request);
+    if (!answer || !answer->ok()) return tell_failure(answer, arguments.method != "GET");
+    print_data(answer->body);
+    return done;
+  });
 }
 
 void add_api(CLI::App& app, Chosen& chosen) {
@@ -73,8 +72,7 @@ void add_api(CLI::App& app, Chosen& chosen) {
   command.add_option("-H,--header", arguments->fields,
                      "\"Name: value\"; may be given several times");
   add_nodes(command, arguments->reach);
-  command.add_flag("--curl", arguments->reach.curl,
-                   "Print the equivalent curl command instead of sending the request");
+  add_curl(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return call(*arguments); });
 }
 

@@ -82,9 +82,9 @@ std::string shards_text(const Json& document) {
     return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
   };
   const auto names = [&cell](const Json& list) {
-    std::string text;
-    for (const Json& name : list) text.append(text.empty() ? "" : ",").append(cell(name));
-    return text.empty() ? "-" : text;
+    std::vector<std::string> cells;
+    for (const Json& name : list) cells.push_back(cell(name));
+    return cells.empty() ? "-" : fmt::format("{}", fmt::join(cells, ","));
   };
   std::vector<std::vector<std::string>> rows{
       {"SHARD", "STATE", "LEADER", "TERM", "VOTERS", "LEARNERS", "SIZE", "PREPARED"}};
@@ -231,23 +231,6 @@ void add_shard_commands(CLI::App& bucket, Chosen& chosen) {
   recover.add_flag("--accept-data-loss", arguments->accept_data_loss,
                    "Confirm that acknowledged writes may be lost");
   on_chosen(recover, chosen, [arguments] { return send_recover(*arguments); });
-}
-
-void add_write_conditions(CLI::App& command, KeyCommand& key, bool puts) {
-  CLI::Option* const if_match = command.add_option(
-      "--if-match", key.if_match, "Only if the key has this ETag (strong buckets)");
-  if_match->type_name("ETAG");
-  const auto has_colon = [](const std::string& text) {
-    return std::string(text.find(':') == std::string::npos ? "expected NAME:TOKEN" : "");
-  };
-  command.add_option("--fence", key.fence, "Only while this token holds the lock (strong buckets)")
-      ->type_name("NAME:TOKEN")
-      ->check(has_colon);
-  if (!puts) return;
-  command.add_flag("--if-absent", key.if_absent, "Only if the key does not exist (strong buckets)")
-      ->excludes(if_match);
-  command.add_option("--lease", key.lease, "Delete the key when this lease ends (strong buckets)")
-      ->type_name("ID");
 }
 
 }  // namespace ouro::cli

@@ -163,8 +163,6 @@ Status supervise(const DemoCommand& command) {
   return {};
 }
 
-}  // namespace
-
 int run_demo(const DemoCommand& command) {
   net::keep_files_private();
   DemoCommand settled = command;
@@ -173,6 +171,40 @@ int run_demo(const DemoCommand& command) {
   if (ended) return done;
   say_error(ended.error().message, "");
   return failed;
+}
+
+}  // namespace
+
+void add_demo(CLI::App& app, Chosen& chosen) {
+  const auto demo = std::make_shared<DemoCommand>();
+  CLI::App& command =
+      add_command(app, "demo", "Run a local demo cluster",
+                  "  ouro demo --nodes 3                        start three nodes\n"
+                  "  ouro demo --load                           also generate sample traffic\n"
+                  "  ouro demo kill n2                          kill -9 one of them\n"
+                  "  ouro demo start n2                         start it again");
+  command.add_option("--nodes", demo->nodes, "Number of nodes [3]")->check(CLI::Range(1, 32));
+  command.add_option("--dir", demo->dir, "Directory for the data of all nodes")
+      ->capture_default_str();
+  command.add_option("--http-port", demo->http_port, "HTTP port of the first node [7070]")
+      ->check(CLI::Range(1, 65535));
+  command.add_option("--peer-port", demo->peer_port, "Peer port of the first node [7170]")
+      ->check(CLI::Range(1, 65535));
+  command
+      .add_option("--load", demo->load,
+                  "Generate sample traffic at this many requests per second [100]")
+      ->expected(0, 1)
+      ->default_str("100")
+      ->check(CLI::Range(1, 1000));
+  command.add_flag("--secure", demo->secure,
+                   "Turn on TLS, authentication, encryption at rest and the audit log");
+  command.add_flag("--json", demo->json, "Print one JSON object per line");
+  command.require_subcommand(0, 1);
+  add_demo_controls(command, chosen, demo);
+  // CLI11 calls this after the callback of a subcommand, too.
+  command.callback([&chosen, demo] {
+    if (!chosen.action) chosen.action = BoundAction<DemoCommand>{demo, run_demo};
+  });
 }
 
 }  // namespace ouro::cli

@@ -1,14 +1,23 @@
 // `ouro demo`: a whole cluster on this machine, one process per node.
 #pragma once
 
-#include "cli/command_line.hpp"
+#include "cli/commands/command_set.hpp"
+#include "cli/demo/demo_plan.hpp"
+
+#include <memory>
+#include <string>
 
 namespace ouro::cli {
 
-/// Runs until it is asked to end, and returns the exit code.
-int run_demo(const DemoCommand& command);
+/// `ouro demo kill|start NODE` and `ouro demo status`.
+struct DemoControlCommand {
+  enum class What { kill, start, status } what = What::status;
+  std::string node;
+  std::string dir = "./ouro-demo";
+  bool json = false;
+};
 
-/// `ouro demo kill|start|status`: plays with a running demo.
-int run_demo_control(const DemoControlCommand& command);
+/// Declares them below `group`. `demo` has the --dir that precedes their word.
+void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<DemoCommand>& demo);
 
 }  // namespace ouro::cli

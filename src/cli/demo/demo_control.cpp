@@ -131,13 +131,35 @@ Status control(const DemoControlCommand& command) {
   return start_member(files, dir, *state, *member);
 }
 
-}  // namespace
-
 int run_demo_control(const DemoControlCommand& command) {
   const Status ended = control(command);
   if (ended) return done;
   say_error(ended.error().message, "");
   return failed;
+}
+
+}  // namespace
+
+void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<DemoCommand>& demo) {
+  using What = DemoControlCommand::What;
+  const auto add = [&](What what, const std::string& word, const char* help) {
+    const auto arguments = std::make_shared<DemoControlCommand>();
+    arguments->what = what;
+    const bool has_node = what != What::status;
+    CLI::App& command =
+        add_command(group, word, help, "  ouro demo " + word + (has_node ? " n2" : ""));
+    if (has_node) command.add_option("NODE", arguments->node, "Node name")->required();
+    auto* const dir = command.add_option("--dir", arguments->dir, "Directory of the running demo");
+    dir->capture_default_str();
+    if (!has_node) command.add_flag("--json", arguments->json, "Print one JSON object per line");
+    command.callback([&chosen, arguments, demo, dir] {
+      if (dir->empty()) arguments->dir = demo->dir;  // `ouro demo --dir D kill n2` means the same
+      chosen.action = BoundAction<DemoControlCommand>{arguments, run_demo_control};
+    });
+  };
+  add(What::kill, "kill", "Kill a node immediately (kill -9)");
+  add(What::start, "start", "Restart a stopped node");
+  add(What::status, "status", "Show the nodes");
 }
 
 }  // namespace ouro::cli

@@ -5,15 +5,25 @@
 
 #include "base/random.hpp"
 #include "base/result.hpp"
-#include "cli/command_line.hpp"
 #include "client/credentials.hpp"
 #include "server/config.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace ouro::cli {
+
+struct DemoCommand {
+  std::optional<unsigned> nodes;
+  std::optional<std::uint16_t> http_port;
+  std::optional<std::uint16_t> peer_port;
+  std::string dir = "./ouro-demo";
+  std::optional<unsigned> load;  ///< Requests a second that it makes itself.
+  bool json = false;
+  bool secure = false;
+};
 
 /// The files below the demo's directory.
 std::string cluster_file(const std::string& dir);  ///< The cluster: id, seed, nodes. Kept.

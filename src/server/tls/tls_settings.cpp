@@ -4,8 +4,11 @@
 #include "net/tls/certificate_authority.hpp"
 #include "server/tls/security_directory.hpp"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <utility>
+#include <vector>
 
 namespace ouro::server {
 namespace {
@@ -125,19 +128,20 @@ Status settle_security(Config& config, const std::function<bool(const std::strin
 
 Status check_exposure(const Config& config) {
   if (config.insecure || cluster::is_loopback(*config.bind)) return {};
-  std::string missing;
+  std::vector<std::string_view> missing;
   const auto need = [&missing](bool present, std::string_view what) {
-    if (!present) missing.append(missing.empty() ? "" : ", ").append(what);
+    if (!present) missing.push_back(what);
   };
   need(http_tls_mode(config) == TlsMode::required, "TLS for clients (http_tls)");
   need(peer_tls_mode(config) == TlsMode::required, "TLS between nodes (peer_tls)");
   need(config.auth == "required", "authentication (auth)");
   if (missing.empty()) return {};
-  return Error{ErrorCode::denied,
-               "refused to listen on " + *config.bind + ": this node does not require " + missing +
-                   ", so other machines could read and change all data. Pass --security-dir (see "
-                   "ouro security --help), listen on 127.0.0.1, or add --insecure on a trusted "
-                   "network"};
+  return Error{
+      ErrorCode::denied,
+      fmt::format("refused to listen on {}: this node does not require {}, so other machines could "
+                  "read and change all data. Pass --security-dir (see ouro security --help), "
+                  "listen on 127.0.0.1, or add --insecure on a trusted network",
+                  *config.bind, fmt::join(missing, ", "))};
 }
 
 }  // namespace ouro::server

@@ -1,5 +1,8 @@
-#include "cli/commands/serve_flags.hpp"
+#include "cli/commands/serve_command.hpp"
 
+#include "cli/commands/command_set.hpp"
+#include "cli/exit_code.hpp"
+#include "cli/report.hpp"
 #include "server/settings.hpp"
 
 #include <string>
@@ -45,6 +48,13 @@ void add_setting(CLI::App& command, const server::Setting& setting, server::Serv
   if (!setting.words.empty()) option->check(CLI::IsMember(words_of(setting)));
 }
 
+int run_serve(const server::ServeCommand& command) {
+  const Result<server::Config> config = server::read_config(command);
+  if (config) return server::run_node(command, *config);
+  say_error(config.error().message, "");
+  return failed;
+}
+
 }  // namespace
 
 void add_settings(CLI::App& command, server::ServeCommand& serve) {
@@ -53,6 +63,19 @@ void add_settings(CLI::App& command, server::ServeCommand& serve) {
                   "Read settings from a configuration file (man ouro.toml)")
       ->type_name("FILE");
   for (const server::Setting& setting : server::settings()) add_setting(command, setting, serve);
+}
+
+void add_serve(CLI::App& app, Chosen& chosen) {
+  const auto serve = std::make_shared<server::ServeCommand>();
+  CLI::App& command =
+      add_command(app, "serve", "Run a node in the foreground",
+                  "  ouro serve                                 one node, data in ./ouro-data\n"
+                  "  ouro serve --config ouro.toml              a node of a cluster\n"
+                  "  ouro serve --join 10.0.0.1:7170 --bind 10.0.0.4 --security-dir /etc/ouro\n"
+                  "                                             join that node's cluster\n"
+                  "  ouro serve --data-dir /var/lib/ouro --http-port 8080");
+  add_settings(command, *serve);
+  on_chosen(command, chosen, serve, run_serve);
 }
 
 }  // namespace ouro::cli

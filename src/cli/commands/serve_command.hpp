@@ -1,7 +1,7 @@
 // Which flags does `ouro serve` have? One for every setting of server/settings.hpp.
 #pragma once
 
-#include "cli/command_line.hpp"
+#include "server/serve.hpp"
 
 #include <CLI/CLI.hpp>
 

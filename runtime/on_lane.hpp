@@ -7,6 +7,7 @@
 #include "runtime/inbox.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <memory>
 #include <optional>
@@ -27,18 +28,19 @@ inline Error disk_too_late() {
   return {ErrorCode::timeout, "timed out waiting for the disk: try again later"};
 }
 
-/// The same for somebody who waits with patience, in a line. Error busy: it is full; timeout: as
-/// soon as patience is over, however long the lane is held up. Work whose turn comes later is not
-/// begun, else a slow disk would soon do nothing but what comes too late. What has begun goes on
-/// without its caller: `work` may refer only to what outlives the lane.
+/// The same with a deadline and a bound. The job holds one unit of `queue` until it has run, even
+/// if its caller is gone. Error busy: no unit is free; timeout: as soon as the deadline passes,
+/// however long the lane is held up. A job that is reached later is skipped, or else a slow disk
+/// would soon do only work that comes too late. One that has begun goes on without its caller:
+/// `work` may refer only to what outlives the lane.
 template <class T, class Work>
-Task<Result<T>> on_lane(Lane& lane, Line& line, Deadline deadline, Work work) {
+Task<Result<T>> on_lane(Lane& lane, const Semaphore& queue, Deadline deadline, Work work) {
   if (deadline.expired()) co_return disk_too_late();
-  std::shared_ptr<void> place = line.take_place();
-  if (!place)
+  Semaphore::Permit permit = queue.try_acquire(1);
+  if (!permit.granted())
     co_return Error{ErrorCode::busy,
                     "too many requests are waiting for this node's disk: try again later"};
-  auto in_time = [deadline, place = std::move(place), work = std::move(work)]() -> Result<T> {
+  auto in_time = [deadline, permit = std::move(permit), work = std::move(work)]() -> Result<T> {
     if (deadline.expired()) return disk_too_late();
     return work();
   };

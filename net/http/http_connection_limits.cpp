@@ -64,7 +64,7 @@ bool HttpConnection::begin_waiting() {
   const std::size_t limit = options.waiting_limit ? options.waiting_limit(request_.head) : 0;
   if (limit == 0) return true;
   if (options.waiting_budget.used() >= limit) return false;
-  ByteSemaphore::Permit permit = options.waiting_budget.acquire(1, [] {});
+  Semaphore::Permit permit = options.waiting_budget.try_acquire(1);
   if (!permit.granted()) return false;
   waiting_permit_.emplace(std::move(permit));
   ++shared_->waiting;
@@ -133,7 +133,7 @@ bool HttpConnection::reserve_body(std::uint64_t bytes, Phase waiting) {
   // started later would probably time out with an unknown outcome, which is worse than a 503.
   deadline_ = std::max(request_.received + body_timeout_ - body_timeout_ / 5, now_ + Duration(1));
   body_permit_ =
-      shared_->body_budget.acquire(bytes, [weak = weak_from_this(), loop = shared_->executor] {
+      shared_->body_budget.enqueue(bytes, [weak = weak_from_this(), loop = shared_->executor] {
         asio::post(loop, [weak] {
           const std::shared_ptr<HttpConnection> self = weak.lock();
           if (!self || !self->is_queued()) return;

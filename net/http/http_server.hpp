@@ -1,11 +1,11 @@
 // Where do HTTP requests come in? A listener and its connections on one event loop.
 #pragma once
 
-#include "base/byte_semaphore.hpp"
 #include "base/result.hpp"
 #include "net/http/http_codec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,14 +45,14 @@ struct HttpServerOptions {
   /// head was read. The head is empty if it could not be read. Must not wait.
   std::function<void(const HttpHead&, const HttpResponse&, Duration)> answered{};
   /// A budget for large bodies that several servers share. It replaces body_bytes_max.
-  std::optional<ByteSemaphore> body_budget{};
+  std::optional<Semaphore> body_budget{};
   /// Selects requests that are served even on a connection over a limit, one per connection.
   std::function<bool(const HttpHead&)> is_monitoring{};
   /// Not 0 for a request that waits for events instead of working. While one is served, its
   /// connection holds one unit of `waiting_budget` and does not count toward connections_max. If so
   /// many units are in use, it is answered 503 and closed. Several servers may share the budget.
   std::function<std::size_t(const HttpHead&)> waiting_limit{};
-  ByteSemaphore waiting_budget{4096};
+  Semaphore waiting_budget{4096};
   /// Called for each connection that is rejected. Must not wait.
   std::function<void(ConnectionLimit)> rejected{};
   TlsEndpoint* tls = nullptr;  ///< Null: plain HTTP only. Outlives the server.

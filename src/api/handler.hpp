@@ -1,11 +1,11 @@
 // What Ouro answers over HTTP.
 #pragma once
 
-#include "api/http/byte_budget.hpp"
 #include "api/http/respond.hpp"
 #include "api/http/services.hpp"
 #include "api/http/unsent.hpp"
 #include "runtime/http.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <optional>
 #include <string>
@@ -58,7 +58,7 @@ class Handler final : public HttpHandler {
   AccessGate* gate_ = nullptr;
   Duration slow_{};
   QueryPlus query_plus_ = QueryPlus::space;
-  ByteBudget unpacking_;
+  LoopSemaphore unpacking_{std::size_t{128} << 20};  // bytes of decompressed request bodies
   Unsent unsent_;
 };
 

@@ -126,7 +126,6 @@ api_units = {
     'monitoring/overview/lookout.cpp',
     'monitoring/overview/node_advice.cpp',
     'monitoring/overview/overview_json.cpp',
-    'monitoring/vitals/clock_watch.cpp',
     'monitoring/vitals/history.cpp',
     'monitoring/vitals/history_copies.cpp',
     'monitoring/vitals/observatory.cpp',

@@ -190,9 +190,10 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
     bytes += size_of_none + order.value.size();
   }
   const Instant began = with_.loop.clock().now();
-  Turns::Turn turn(together_, bytes);
-  const bool my_turn = co_await turn.comes(began + (deadline - began) / 2);
-  if (!my_turn) {
+  LoopSemaphore::Permit permit = together_.try_acquire(bytes);  // saves a coroutine
+  if (!permit.granted())
+    permit = co_await together_.acquire(with_.loop.clock(), bytes, began + (deadline - began) / 2);
+  if (!permit.granted()) {
     const Failure busy = local_failure(
         {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
     co_return ManyWritten(writes.size(), Outcome<Written>(busy));

@@ -9,8 +9,8 @@
 #include "kv/coordinator/write_dispatcher.hpp"
 #include "kv/coordinator/write_pipeline.hpp"
 #include "kv/flow/arc_load.hpp"
-#include "kv/flow/turns.hpp"
 #include "kv/hints/hint_collaborators.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/tracer.hpp"
 
 #include <cstddef>
@@ -26,7 +26,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
         tracer_(tracer),
         load_(with.loop.clock().now()),
         reads_(with, tracer, load_),
-        together_(with.loop.clock(), together_max, waiting_max),
+        together_(together_max, waiting_max),
         pipeline_(with, tracer, load_),
         writes_(with, pipeline_),
         replica_(with, tracer, load_, writes_) {}
@@ -66,7 +66,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   Tracer& tracer_;
   ArcLoad load_;
   ReadPath reads_;
-  Turns together_;  // of writes that go together, by their bytes
+  LoopSemaphore together_;  // of writes that go together, by their bytes
   WritePipeline pipeline_;
   WriteDispatcher writes_;
   ReplicaService replica_;

@@ -118,9 +118,8 @@ Task<Planned> NodeAdministration::plan_here(Instant deadline) {
 Task<Planned> NodeAdministration::plan_for_here(std::shared_ptr<const cluster::State> state,
                                                 Instant deadline) {
   const cluster::PlanKnowledge known = co_await knowledge(deadline, true);
-  kv::Turns::Turn turn(turns_, 1);
-  const bool comes = co_await turn.comes(deadline);
-  if (!comes)
+  const LoopSemaphore::Permit permit = co_await plans_.acquire(loop_.clock(), 1, deadline);
+  if (!permit.granted())
     co_return Error{ErrorCode::would_block, "too many plan requests are queued: retry shortly"};
   auto start = [&](Reply<Planned> reply) {
     lane_.post(

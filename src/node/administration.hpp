@@ -4,8 +4,8 @@
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
 #include "kv/flow/pace.hpp"
-#include "kv/flow/turns.hpp"
 #include "node/control.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -23,7 +23,7 @@ class NodeAdministration final : public cluster::Administration {
         control_(control),
         lane_(lane),
         bytes_per_second_(bytes_per_second),
-        turns_(control_loop.clock(), 1, plans_waiting_max) {}
+        plans_(1, plans_waiting_max) {}
 
   /// On the control loop.
   /// `pace` holds for each of `loops`.
@@ -62,7 +62,7 @@ class NodeAdministration final : public cluster::Administration {
   Control& control_;
   Lane& lane_;
   std::uint64_t bytes_per_second_;
-  kv::Turns turns_;  // of plans
+  LoopSemaphore plans_;
   /// What the last plan that this node showed would commit: the log judges by its hash whether it
   /// still fits, so it need not be made again.
   cluster::CommitPlan shown_;

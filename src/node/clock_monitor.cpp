@@ -1,6 +1,7 @@
 #include "node/clock_monitor.hpp"
 
 #include "api/monitoring/documents/documents_wire.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <spdlog/spdlog.h>
@@ -37,6 +38,8 @@ std::pair<WallTime, Instant> read_both_clocks(const Clock& clock) {
     if (after - before < monitor_tick) return {wall, after};
   }
 }
+
+Task<std::string> empty_clock_document() { co_return "{}"; }
 
 }  // namespace
 
@@ -85,6 +88,10 @@ TimeState ClockMonitor::state(std::size_t index) {
       kv::StepDetector::is_step(settled, kv::clock_offset(time.earliest, time.at)))
     return TimeState::stepped;
   return time.steady != 0 ? TimeState::steady : TimeState::unconfirmed;
+}
+
+void ClockMonitor::provide(api::NodeDocuments& documents) {
+  documents.provide("clock", [](const api::DocumentRequest&) { return empty_clock_document(); });
 }
 
 void ClockMonitor::start() { nursery_.spawn(run()); }
@@ -186,6 +193,7 @@ void ClockMonitor::publish() {
   if (agreed_ || settled_.load() != kv::ClockOffset::min())
     settled_ = steps_.observe(kv::clock_offset(time, instant), instant);
   estimates_.publish(std::make_shared<const kv::TimeEstimate>(std::move(estimate)));
+  offsets_.publish(std::make_shared<const std::map<NodeId, Duration>>(survey_.peer_offsets(now)));
   publish_due_ = now + publish_interval;
   log_.compared(comparison, now);
 }

@@ -20,6 +20,10 @@
 #include <optional>
 #include <vector>
 
+namespace ouro::api {
+class NodeDocuments;
+}
+
 namespace ouro::node {
 
 /// One per node; it works on data loop 0. Every member that was not declared lost is probed, staged
@@ -41,6 +45,11 @@ class ClockMonitor {
   TimeState state(std::size_t index);
   /// The same loop with the machine's own clock.
   Loop& local_loop(std::size_t index) { return world_.loop(index); }
+
+  /// How far the clock of each peer that responds is ahead of the local one. Any thread.
+  std::map<NodeId, Duration> peer_offsets() const { return *offsets_.share(); }
+  /// Provides the document "clock". It is empty: its timestamp is what a probe asks for.
+  static void provide(api::NodeDocuments& documents);
 
   /// Both on data loop 0.
   void start();
@@ -72,6 +81,7 @@ class ClockMonitor {
       kv::ClockOffset::min();  // min: no majority has agreed yet
   ClockLog log_;
   Published<kv::TimeEstimate> estimates_;
+  Published<std::map<NodeId, Duration>> offsets_;
   std::vector<std::unique_ptr<ClusterLoop>> loops_;
   std::shared_ptr<const cluster::View> view_;  // that `probes_` follows
   std::map<NodeId, Probe> probes_;

@@ -320,6 +320,7 @@ class Node::Impl {
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });
     if (config_.trust)
       documents.provide("trust", [this](const api::DocumentRequest&) { return trust_document(); });
+    ClockMonitor::provide(documents);
     access_->provide(documents);
     supervisor_.provide(documents);
   }
@@ -340,6 +341,7 @@ class Node::Impl {
       all.pulses.push_back(&shard->pulse);
     }
     all.access = &access_->control();
+    all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };

@@ -3,6 +3,7 @@
 
 #include "tests/support/catch.hpp"
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -54,6 +55,18 @@ TEST_CASE("a node that has heard no peer goes by its own clock and drops nothing
   CHECK(t.goes_by(0s, 0s));
   CHECK(t.span().steady == 0);
   CHECK_FALSE(t.survey.compare(t.now).majority_heard);
+}
+
+TEST_CASE("peer offsets are relative to the local clock, and end when a peer is silent") {
+  Surveyed t(3);
+  t.errors = {1s, 3s, -2s};
+  t.run(2s);
+  const std::map<NodeId, Duration> both{{Surveyed::id(1), 2s}, {Surveyed::id(2), -3s}};
+  CHECK((t.survey.peer_offsets(t.now) == both));
+  t.errors[2].reset();
+  t.run(10s);
+  const std::map<NodeId, Duration> one{{Surveyed::id(1), 2s}};
+  CHECK((t.survey.peer_offsets(t.now) == one));
 }
 
 TEST_CASE("a clock within the tolerance of the others is used as it is") {

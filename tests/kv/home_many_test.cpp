@@ -191,7 +191,7 @@ TEST_CASE("a write that waits for the disk does not delay the others of its grou
 
 TEST_CASE("a group may need more keys from the disk than can wait for it at once", "[together]") {
   Transfer t;
-  std::vector<unsigned> keys(Line::places + 100);
+  std::vector<unsigned> keys(lane_queue_max + 100);
   std::iota(keys.begin(), keys.end(), 0u);
   coordinate(t.a(), writes(t.a(), keys));
   REQUIRE(t.a().db().compact_sync());

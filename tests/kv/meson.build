@@ -72,7 +72,6 @@ suites += {'kv': [
     'transfer_random_test.cpp',
     'transfer_test.cpp',
     'transfer_wire_test.cpp',
-    'turns_test.cpp',
     'view_fence_test.cpp',
     'write_terms_test.cpp',
     'value_throttle_test.cpp',

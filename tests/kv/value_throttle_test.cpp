@@ -13,7 +13,7 @@ struct ThrottledEngine : VirtualTime {
   /// Keeps the permit for a second, as a slow commit does.
   Task<bool> write(std::size_t bytes) {
     const Instant deadline = clock.now() + std::chrono::seconds(4);
-    const ByteSemaphore::Permit permit = co_await throttle.admit_write(clock, bytes, deadline);
+    const Semaphore::Permit permit = co_await throttle.admit_write(clock, bytes, deadline);
     ++admitted;
     co_await sleep_until(clock, clock.now() + std::chrono::seconds(1));
     co_return permit.granted();
@@ -61,12 +61,13 @@ TEST_CASE("a large write leaves headroom to small ones for half of its time") {
 
 TEST_CASE("a large read waits for the memory of earlier reads, at most until its deadline") {
   ThrottledEngine node;
-  ByteSemaphore::Permit first = node.throttle.try_admit_read(8);
+  Semaphore::Permit first = node.throttle.reading().try_acquire(8);
   CHECK(first.granted());
-  CHECK_FALSE(node.throttle.try_admit_read(8).granted());
+  CHECK_FALSE(node.throttle.reading().try_acquire(8).granted());
   const auto read = [&node](int seconds) {
     const Instant deadline = node.clock.now() + std::chrono::seconds(seconds);
-    return sim::start(node.scheduler, node.life, node.throttle.admit_read(node.clock, 8, deadline));
+    return sim::start(node.scheduler, node.life,
+                      node.throttle.reading().acquire(node.clock, 8, deadline));
   };
   auto hurried = read(1);
   const auto patient = read(10);

@@ -112,7 +112,7 @@ TEST_CASE("requests that wait have their own limit, and leave the connections to
   options.waiting_limit = [](const HttpHead& head) {
     return head.target.starts_with("/stream/") ? 3U : 0U;
   };
-  options.waiting_budget = ByteSemaphore(3);
+  options.waiting_budget = Semaphore(3);
   Fixture fixture(options);
   std::vector<std::unique_ptr<Raw>> waiting;
   for (int i = 0; i < 3; ++i) {
@@ -204,10 +204,21 @@ TEST_CASE("stopping closes what is left at the deadline") {
 
 TEST_CASE("a server that is destroyed drops its connections and the answers under way") {
   Fixture fixture;
-  Raw raw(fixture.port());
-  raw.send(get("/1"));
-  raw.read_until("/1");
-  raw.send(get("/later"));
+  Raw idle(fixture.port()), streaming(fixture.port()), waiting(fixture.port());
+  idle.send(get("/1"));
+  idle.read_until("/1");
+  streaming.send(get("/stream/waits/1"));
+  streaming.read_until("tick");
+  // Whether this answer precedes the destruction depends on timing, so it is not checked.
+  waiting.send(get("/1"));
+  waiting.read_until("/1");
+  waiting.send(get("/later"));
+
+  fixture.destroy_server();
+  CHECK(idle.read_to_end().empty());
+  CHECK(idle.closed());
+  CHECK(!streaming.read_to_end().ends_with("0\r\n\r\n"));  // the last chunk
+  CHECK(streaming.closed());
 }
 
 TEST_CASE("several servers share a port and one alone does not") {

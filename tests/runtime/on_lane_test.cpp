@@ -28,7 +28,7 @@ struct Waiting {
   sim::Scheduler scheduler{1};
   sim::SimClock clock{scheduler, sim::outside};
   sim::QueueLane lane;
-  Line line;
+  Semaphore line{lane_queue_max};
   int begun = 0;
 };
 
@@ -64,7 +64,7 @@ TEST_CASE("nobody waits longer for a lane than he has patience, and late work is
 
 TEST_CASE("a lane's line is as long as what waits in it, whoever has gone meanwhile") {
   Waiting w;
-  for (std::size_t place = 0; place < Line::places; ++place) w.ask(100ms);
+  for (std::size_t place = 0; place < lane_queue_max; ++place) w.ask(100ms);
   w.pass(1s);
   const Answer refused = w.ask(100ms);
   w.pass(1ms);

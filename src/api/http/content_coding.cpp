@@ -128,13 +128,13 @@ enum class Outcome : std::uint8_t { done, bad, too_large, no_memory };
 
 /// Runs all of `bytes` through `stream` into `out`, which gets at most `size_max` bytes.
 Task<Outcome> run_all(std::unique_ptr<Stream> stream, SharedBytes bytes, std::string& out,
-                      std::size_t size_max, ByteHold* hold = nullptr) {
+                      std::size_t size_max, LoopSemaphore::Permit* hold = nullptr) {
   std::string_view rest = bytes;
   for (;;) {
     const std::size_t made = out.size();
     const std::size_t room =
         std::min(std::clamp(std::max(4 * rest.size(), made), room_min, step), size_max + 1 - made);
-    if (hold != nullptr && !hold->resize(made + room)) co_return Outcome::no_memory;
+    if (hold != nullptr && !hold->try_resize(made + room)) co_return Outcome::no_memory;
     out.resize(made + room);
     char* end = out.data() + made;
     const Progress progress = stream->run(rest, end, room);
@@ -184,7 +184,7 @@ Coding preferred_coding(std::string_view accept_encoding) {
 }
 
 Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max,
-                                  ByteHold* hold) {
+                                  LoopSemaphore::Permit* hold) {
   std::unique_ptr<Stream> stream;
   if (coding == Coding::gzip)
     stream = std::make_unique<Gunzip>();

@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include "api/http/byte_budget.hpp"
+#include "runtime/semaphore.hpp"
 
 namespace ouro::api {
 
@@ -29,7 +29,7 @@ Coding preferred_coding(std::string_view accept_encoding);
 /// `hold`, if given, grows with the output. Problems: bad_encoding (400), value_too_large (413)
 /// beyond `size_max` bytes, overloaded (503) if `hold` cannot grow.
 Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t size_max,
-                                  ByteHold* hold = nullptr);
+                                  LoopSemaphore::Permit* hold = nullptr);
 
 /// Whether the body is text of some size, or a stream of it.
 bool packing_pays(const HttpResponse& response);

@@ -90,9 +90,8 @@ Task<HttpResponse> Guard::repeat_read(HttpRequest& request, HttpResponse rejecti
   constexpr Duration poll_interval = std::chrono::milliseconds(2);
   const Duration timeout = request_timeout(request.head);
   const Instant until = request.received + timeout - timeout / 5;
-  kv::Turns::Turn turn(repeats_, 1);
-  const bool admitted = co_await turn.comes(until);
-  while (admitted && clock_.now() < until) {
+  const LoopSemaphore::Permit permit = co_await repeats_.acquire(clock_, 1, until);
+  while (permit.granted() && clock_.now() < until) {
     if (unsent_->full()) {
       co_await sleep_until(clock_, clock_.now() + poll_interval);
       continue;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "kv/flow/door.hpp"
-#include "kv/flow/turns.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -59,7 +59,7 @@ class Guard final : public HttpHandler {
   Clock& clock_;
   const Unsent* unsent_;
   std::function<bool()> cut_off_;
-  kv::Turns repeats_{clock_, 2, 4096};  // two at a time, because each loads a large value
+  LoopSemaphore repeats_{2, 4096};  // two at a time, because each loads a large value
 };
 
 }  // namespace ouro::api

@@ -54,7 +54,8 @@ Checked<Coding> body_coding(const HttpHead& head) {
   return Problem(415, "unsupported_encoding", "Content-Encoding must be gzip, zstd or identity");
 }
 
-Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, ByteHold& hold) {
+Task<std::optional<Problem>> decompress_body(const Route& route, Call& call,
+                                             LoopSemaphore::Permit& hold) {
   // Some clients label every request with a coding, or give their character set as one.
   const std::string_view label = trimmed(call.request.head.field("Content-Encoding"));
   if (!body_is_value(route) && (call.request.body.empty() || same_ignoring_case(label, "utf-8")))
@@ -63,6 +64,7 @@ Task<std::optional<Problem>> decompress_body(const Route& route, Call& call, Byt
   if (!coding) co_return coding.error();
   if (*coding == Coding::identity) co_return std::nullopt;
   call.body_sha256.clear();  // it is that of the compressed bytes
+  hold = call.unpacking.consume(0);
   Checked<SharedBytes> plain = co_await unpack(*coding, call.request.body, route.body_max, &hold);
   if (!plain) {
     Problem problem = plain.error();
@@ -83,7 +85,7 @@ bool needs_decoding(const HttpHead& head) {
 }
 
 Task<HttpResponse> decode_and_run(const Route& route, Call call) {
-  ByteHold hold(call.unpacking);
+  LoopSemaphore::Permit hold;
   std::optional<Problem> problem = co_await verify_body(route, call);
   if (!problem) problem = co_await decompress_body(route, call, hold);
   if (problem) co_return problem_response(*problem, call.asked);

@@ -4,7 +4,6 @@
 // line in route_table.cpp and in api/openapi.yaml.
 #pragma once
 
-#include "api/http/byte_budget.hpp"
 #include "api/http/caller.hpp"
 #include "api/http/permission.hpp"
 #include "api/http/respond.hpp"
@@ -12,6 +11,7 @@
 #include "api/http/unsent.hpp"
 #include "kv/request.hpp"
 #include "runtime/http.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <cstdint>
@@ -33,8 +33,8 @@ struct Call {
   kv::KeyName name;  ///< Of the path: decoded, and within the bounds of kv/request.hpp.
   Query query;       ///< Decoded; only names that the route has.
   Asked asked;
-  ByteBudget& unpacking;  ///< What packed bodies may become.
-  const Unsent& unsent;   ///< Counts the bodies of answers that may be large.
+  const LoopSemaphore& unpacking;  ///< What packed bodies may become.
+  const Unsent& unsent;            ///< Counts the bodies of answers that may be large.
   Caller caller;
   std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };

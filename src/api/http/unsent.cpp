@@ -1,6 +1,6 @@
 #include "api/http/unsent.hpp"
 
-#include "api/http/byte_budget.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <map>
 #include <utility>
@@ -15,30 +15,28 @@ Place place_of(std::string_view body) { return {body.data(), body.size()}; }
 }  // namespace
 
 struct Unsent::All {
-  ByteBudget budget;
+  LoopSemaphore budget;
   std::map<Place, std::weak_ptr<const Counted>> bodies;
 };
 
 struct Unsent::Counted {
   Counted(std::shared_ptr<All> of, SharedBytes bytes)
-      : all(std::move(of)), body(std::move(bytes)), hold(all->budget) {
-    hold.take(body.size());
-  }
+      : all(std::move(of)), body(std::move(bytes)), permit(all->budget.consume(body.size())) {}
   ~Counted() { all->bodies.erase(place_of(body)); }
   Counted(const Counted&) = delete;
   Counted& operator=(const Counted&) = delete;
 
   std::shared_ptr<All> all;
   SharedBytes body;
-  ByteHold hold;
+  LoopSemaphore::Permit permit;
 };
 
-Unsent::Unsent(std::size_t max) : all_(std::make_shared<All>(All{ByteBudget{max}, {}})) {}
+Unsent::Unsent(std::size_t max) : all_(std::make_shared<All>(All{LoopSemaphore(max), {}})) {}
 
-bool Unsent::full() const { return all_->budget.used >= all_->budget.max; }
+bool Unsent::full() const { return all_->budget.used() >= all_->budget.capacity(); }
 
 bool Unsent::refuses(std::string_view body) const {
-  return full() && body.size() > small && !all_->bodies.contains(place_of(body));
+  return body.size() > small && full() && !all_->bodies.contains(place_of(body));
 }
 
 SharedBytes Unsent::count(SharedBytes body) const {

@@ -7,11 +7,11 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/scan/fan_out.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
@@ -70,25 +70,6 @@ Failure backup_failure(FailureCode code, std::string detail) {
   failure.detail = std::move(detail);
   failure.retryable = code != FailureCode::cursor_too_old;
   return failure;
-}
-
-struct NodePage {
-  NodeId node{};
-  Result<Page> page = Page();
-};
-
-Task<void> request_page(BackupPath::Parts parts, NodeId node, PageOrder order, Instant deadline,
-                        std::shared_ptr<Inbox<NodePage>> responses) {
-  NodePage response{node};
-  if (node == parts.with.self) {
-    response.page = co_await parts.source.read(std::move(order), deadline);
-  } else {
-    Message request = encode(order);
-    const auto reply =
-        co_await parts.with.loop.peers().call(node, PeerLane::bulk, std::move(request), deadline);
-    response.page = reply ? decode_page(*reply) : Result<Page>(reply.error());
-  }
-  responses->send(std::move(response));
 }
 
 /// Reads one window of arcs under one view.
@@ -174,27 +155,21 @@ class WindowRead {
   }
 
   Task<std::optional<Failure>> ask(Plan plan, PageOrder order) {
-    Clock& clock = parts_.with.loop.clock();
-    const auto responses = std::make_shared<Inbox<NodePage>>(clock);
-    const Instant until = std::min(request_.deadline, clock.now() + backup_peer_timeout);
+    const std::array abort_on{ErrorCode::stale_epoch};
+    FanOut<PageOrder> fan_out(parts_.with, parts_.source, request_.deadline, backup_peer_timeout);
     for (const auto& [node, arcs] : plan) {
       order.arcs = arcs;
-      parts_.with.nursery.spawn(request_page(parts_, node, order, until, responses));
+      fan_out.send(node, order);
     }
-    while (!plan.empty()) {
-      std::optional<NodePage> response = co_await responses->next(until);
-      if (!response) break;
-      if (!response->page && response->page.error().code == ErrorCode::stale_epoch)
-        co_return backup_failure(FailureCode::stale_epoch,
-                                 "the cluster changed while the range was read: try again");
-      const NodeId node = response->node;
-      if (!response->page || !window_.add(plan[node], *std::move(response->page), !order.kept))
-        missed_.add(node);
-      plan.erase(node);
-    }
+    auto responses = co_await fan_out.collect(abort_on);
+    for (auto& [node, page] : responses.pages)
+      if (!window_.add(plan[node], std::move(page), !order.kept)) missed_.add(node);
+    for (const auto& [node, error] : responses.failed) missed_.add(node);
+    if (responses.aborted)
+      co_return backup_failure(FailureCode::stale_epoch,
+                               "the cluster changed while the range was read: try again");
     // The request's own deadline says nothing about the nodes.
-    if (clock.now() >= request_.deadline) co_return too_late(0, 1, false);
-    for (const auto& [node, arcs] : plan) missed_.add(node);
+    if (parts_.with.loop.clock().now() >= request_.deadline) co_return too_late(0, 1, false);
     co_return std::nullopt;
   }
 
@@ -262,9 +237,9 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   if (!walk) co_return invalid_request(walk.error().message);
   const Collaborators& with = parts_.with;
   Clock& clock = with.loop.clock();
-  Turns::Turn turn(turns_, 1);
-  const bool admitted = co_await turn.comes(clock.now() + (request.deadline - clock.now()) / 2);
-  if (!admitted)
+  const LoopSemaphore::Permit permit =
+      co_await reads_.acquire(clock, 1, clock.now() + (request.deadline - clock.now()) / 2);
+  if (!permit.granted())
     co_return backup_failure(FailureCode::overloaded, "too many backup reads are in progress");
   if (with.clocks.in_doubt()) co_await with.clocks.confirm(request.deadline);
   const Instant enough = clock.now() + backup_page_time;
@@ -335,7 +310,7 @@ Task<Result<BucketReply>> BackupPath::buckets_of(NodeId node, BucketQuery query,
     return local_buckets(db, *view, query);
   };
   const Deadline until{&parts_.with.loop.clock(), deadline};
-  auto reading = on_lane<BucketReply>(parts_.lane, line_, until, std::move(work));
+  auto reading = on_lane<BucketReply>(parts_.lane, disk_queue_, until, std::move(work));
   co_return co_await std::move(reading);
 }
 

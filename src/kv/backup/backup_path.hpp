@@ -4,10 +4,9 @@
 #include "base/lane.hpp"
 #include "engine/db.hpp"
 #include "kv/backup/backup_source.hpp"
-#include "kv/flow/turns.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/scan/page_source.hpp"
-#include "runtime/deadline.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -27,8 +26,7 @@ class BackupPath final : public BackupSource {
     engine::Db& db;
     Lane& lane;
   };
-  explicit BackupPath(Parts parts)
-      : parts_(parts), turns_(parts.with.loop.clock(), reads_at_once, waiting_max) {}
+  explicit BackupPath(Parts parts) : parts_(parts) {}
 
   Task<Outcome<RecordPage>> read(RangeRead request) override;
   Task<Outcome<BucketNames>> buckets(std::string cursor, Instant deadline) override;
@@ -44,8 +42,8 @@ class BackupPath final : public BackupSource {
   Task<Result<BucketReply>> buckets_of(NodeId node, BucketQuery query, Instant deadline);
 
   Parts parts_;
-  Turns turns_;
-  Line line_;
+  LoopSemaphore reads_{reads_at_once, waiting_max};
+  Semaphore disk_queue_{lane_queue_max};
 };
 
 }  // namespace ouro::kv

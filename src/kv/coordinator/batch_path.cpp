@@ -33,9 +33,10 @@ Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
     co_return invalid_request("a batch may have at most " + std::to_string(batch_operations_max) +
                               " operations: split it");
   if (count == 0) co_return Outcome<void>();
-  Turns::Turn turn(turns_, count);
-  const bool my_turn = co_await turn.comes(clock_.now() + turn_patience);
-  if (!my_turn)
+  LoopSemaphore::Permit permit = operations_.try_acquire(count);  // saves a coroutine
+  if (!permit.granted())
+    permit = co_await operations_.acquire(clock_, count, clock_.now() + turn_patience);
+  if (!permit.granted())
     co_return local_failure(
         {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
   const auto batch = std::make_shared<Batch>(std::move(operations), Inbox<bool>(clock_));

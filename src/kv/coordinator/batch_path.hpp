@@ -1,10 +1,10 @@
 // The operations of batches have a share of a node's work, and no more.
 #pragma once
 
-#include "kv/flow/turns.hpp"
 #include "kv/model/batcher.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/nursery.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstddef>
 #include <deque>
@@ -18,7 +18,7 @@ namespace ouro::kv {
 class BatchPath final : public Batcher {
  public:
   BatchPath(Clock& clock, Nursery& nursery)
-      : clock_(clock), nursery_(nursery), turns_(clock, admitted_max, waiting_max) {}
+      : clock_(clock), nursery_(nursery), operations_(admitted_max, waiting_max) {}
 
   Task<Outcome<void>> run(std::vector<Task<void>> operations) override;
 
@@ -32,7 +32,7 @@ class BatchPath final : public Batcher {
 
   Clock& clock_;
   Nursery& nursery_;
-  Turns turns_;  // of operations
+  LoopSemaphore operations_;
   std::size_t workers_ = 0;
   std::deque<std::shared_ptr<Batch>> open_;  // with operations that were not begun
 };

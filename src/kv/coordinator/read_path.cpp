@@ -89,14 +89,14 @@ Continuation ReadPath::wait(Read read, bool tried) {
   }
   ReadQuestion& question = read.question;
   const ValueThrottle* const throttle = with_.homes.home(std::size_t{0}).throttle;
-  ByteSemaphore::Permit memory;
+  Semaphore::Permit memory;
   do {
     if (const std::size_t bytes = throttled_size(question.at_hand);
         bytes > 0 && throttle != nullptr) {
-      if (!memory.granted()) memory = throttle->try_admit_read(bytes);
+      if (!memory.granted()) memory = throttle->reading().try_acquire(bytes);
       if (!memory.granted()) {
         question.at_hand.reset();  // read again when there is memory to keep it
-        memory = co_await throttle->admit_read(with_.loop.clock(), bytes, deadline);
+        memory = co_await throttle->reading().acquire(with_.loop.clock(), bytes, deadline);
         if (memory.granted()) continue;
         read.outcome = too_late(0, question.demands.r, false);
         co_return;

@@ -176,9 +176,9 @@ std::size_t ChangeReader::replica_count(const cluster::View& view, ring::Arc arc
 // Every failure shows as an arc with too few answers.
 Task<NewsByArc> ChangeReader::ask_replicas(std::shared_ptr<const cluster::View> view,
                                            ChangesOrder order) {
-  Turns::Turn turn(context_.reads, 1);
-  const bool admitted = co_await turn.comes(context_.now() + feed_silence_max);
-  if (!admitted) co_return NewsByArc();
+  const LoopSemaphore::Permit permit =
+      co_await context_.reads.acquire(context_.clock(), 1, context_.now() + feed_silence_max);
+  if (!permit.granted()) co_return NewsByArc();
   order.n = properties().family();
   Result<NewsByArc> news =
       co_await ask_for_news(context_.with, context_.source, std::move(view), std::move(order));
@@ -207,10 +207,10 @@ std::optional<ChangeReader::Round> ChangeReader::round_of(ring::Arc arc,
 
 Task<void> ChangeReader::read_keys(Round round) {
   const Instant deadline = context_.now() + feed_silence_max;
-  Turns::Turn turn(context_.reads, 1);
-  const bool admitted = co_await turn.comes(deadline);
+  const LoopSemaphore::Permit permit =
+      co_await context_.reads.acquire(context_.clock(), 1, deadline);
   Outcome<MergedArc> looked = Failure();
-  if (admitted) {
+  if (permit.granted()) {
     LookOrder order;
     order.n = properties().family();
     order.arc = round.arc;

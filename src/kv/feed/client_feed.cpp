@@ -277,9 +277,10 @@ void ClientFeed::check_health() {
 }
 
 Task<void> ClientFeed::read_own(bool lists, Instant deadline) {
-  Turns::Turn turn(context_.catch_ups, 1);
-  const bool admitted = co_await turn.comes(std::min(deadline, context_.now() + catch_up_wait));
-  if (!admitted)
+  const Instant until = std::min(deadline, context_.now() + catch_up_wait);
+  const LoopSemaphore::Permit permit =
+      co_await context_.catch_ups.acquire(context_.clock(), 1, until);
+  if (!permit.granted())
     co_await sleep_until(context_.clock(), std::min(deadline, context_.now() + feed_retry_pause));
   else if (lists)
     co_await own_->list_some();

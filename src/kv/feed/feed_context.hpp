@@ -4,9 +4,9 @@
 #include "kv/feed/feed_source.hpp"
 #include "kv/feed/pulse.hpp"
 #include "kv/feed/value_reader.hpp"
-#include "kv/flow/turns.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/scan/page_source.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstddef>
 #include <map>
@@ -28,9 +28,9 @@ struct FeedContext {
   ValueReader values;
   Pulse pulse{with, source};
   /// Requests to the replicas. Far fewer than a peer connection carries, so writes find room.
-  Turns reads{clock(), 128, 4096};
+  LoopSemaphore reads{128, 4096};
   /// Watches that read for themselves. Few, so that followers do not queue behind them.
-  Turns catch_ups{clock(), 16, 256};
+  LoopSemaphore catch_ups{16, 256};
   std::size_t queued_bytes = 0;  ///< Of the events in subscriptions; each counts once.
   std::map<std::string, std::shared_ptr<BucketFollower>> followers{};  ///< By bucket.
 };

@@ -14,7 +14,6 @@ namespace ouro::kv {
 
 namespace {
 
-constexpr std::size_t reading_max = 64;
 // How late a change may be noticed. Nothing is read while nothing is written.
 constexpr Duration look_interval = std::chrono::milliseconds(20);
 // Each changed arc makes the askers read it, so a busy node reports less often.
@@ -91,13 +90,12 @@ Task<Result<std::vector<ArcNews>>> FeedSource::changes(ChangesOrder order, Insta
   const AskedArcs asked{order.epoch, order.arc_count, order.n, arcs};
   if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
     co_return ours.error();
-  if (reading_ >= reading_max)
+  const LoopSemaphore::Permit permit = disk_reads_.try_acquire(1);
+  if (!permit.granted())
     co_return Error{ErrorCode::busy, "too many watches are waiting for this node's disk"};
-  ++reading_;
   auto work = [&db = parts_.db, order = std::move(order)] { return read_news(db, order); };
   auto reading = on_lane<std::vector<ArcNews>>(parts_.lane, std::move(work));
   Result<std::vector<ArcNews>> news = co_await std::move(reading);
-  --reading_;
   // What was removed from this node meanwhile must not look as if nothing had happened.
   if (const Status ours = check_replica(*parts_.metadata.view(), asked, parts_.self); !ours)
     co_return ours.error();

@@ -8,6 +8,7 @@
 #include "kv/feed/feed_messages.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
@@ -51,7 +52,7 @@ class FeedSource {
   ArcActivity activity_;
   engine::Sequence looked_at_ = 0;  // the state of the database
   Instant look_again_{};
-  std::size_t reading_ = 0;
+  LoopSemaphore disk_reads_{64};
   bool closing_ = false;
 };
 

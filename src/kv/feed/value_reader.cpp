@@ -29,7 +29,7 @@ Failure too_many_value_reads() {
 ValueReader::ValueReader(Collaborators with, Coordinator& coordinator)
     : with_(with),
       coordinator_(coordinator),
-      bytes_in_flight_(with.loop.clock(), value_bytes_in_flight_max, waiting_value_reads_max) {}
+      bytes_in_flight_(value_bytes_in_flight_max, waiting_value_reads_max) {}
 
 Task<Outcome<Found>> ValueReader::read(KeyName name, std::size_t bytes) {
   Clock& clock = with_.loop.clock();
@@ -43,13 +43,14 @@ Task<Outcome<Found>> ValueReader::read(KeyName name, std::size_t bytes) {
 }
 
 Task<void> ValueReader::serve(Waiters::iterator key, std::size_t bytes) {
-  const Clock& clock = with_.loop.clock();
+  Clock& clock = with_.loop.clock();
+  const std::size_t weight = std::max(bytes, value_read_weight_min);
   while (!key->second.empty()) {
-    Turns::Turn turn(bytes_in_flight_, std::max(bytes, value_read_weight_min));
-    const bool admitted = co_await turn.comes(clock.now() + value_read_timeout);
+    const LoopSemaphore::Permit permit =
+        co_await bytes_in_flight_.acquire(clock, weight, clock.now() + value_read_timeout);
     const std::vector<Waiter> served = std::exchange(key->second, {});
     Outcome<Found> found = too_many_value_reads();
-    if (admitted) {
+    if (permit.granted()) {
       Get get = strict_get(key->first, clock.now() + value_read_timeout);
       found = co_await coordinator_.get(std::move(get));
     }

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "kv/coordinator.hpp"
-#include "kv/flow/turns.hpp"
 #include "kv/replica/part.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <cstddef>
 #include <map>
@@ -36,7 +36,7 @@ class ValueReader {
 
   Collaborators with_;
   Coordinator& coordinator_;
-  Turns bytes_in_flight_;
+  LoopSemaphore bytes_in_flight_;
   Waiters waiters_;
 };
 

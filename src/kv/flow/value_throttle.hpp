@@ -2,9 +2,9 @@
 // memory.
 #pragma once
 
-#include "base/byte_semaphore.hpp"
 #include "engine/db.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
@@ -35,23 +35,21 @@ class ValueThrottle {
   /// Waits until the engine can take `bytes` more, but not beyond `deadline` (ten
   /// seconds if there is none). The caller then attempts the write either way, and keeps the permit
   /// until it is done. `clock` is that of the calling loop.
-  Task<ByteSemaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
+  Task<Semaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
 
   /// Whether a group of writes with `bytes` in all, the largest with `largest`, must pass
   /// admit_write(). Small values in a group stay ahead of large ones, unless they are very many or
   /// the engine would reject them.
   bool applies_to(std::size_t bytes, std::size_t largest) const;
 
-  /// A permit to keep `bytes` in memory during a read; empty if it would have to wait.
-  ByteSemaphore::Permit try_admit_read(std::size_t bytes) const;
-  /// The same with waiting. The permit is not granted if `deadline` came first.
-  Task<ByteSemaphore::Permit> admit_read(Clock& clock, std::size_t bytes, Instant deadline) const;
+  /// Bytes of the values that reads keep in memory.
+  const Semaphore& reading() const { return reading_; }
 
  private:
   bool is_behind(unsigned permille) const;
 
-  ByteSemaphore committing_;
-  ByteSemaphore reading_;
+  Semaphore committing_;
+  Semaphore reading_;
   std::function<engine::Pressure()> pressure_;
 };
 

@@ -96,7 +96,7 @@ Task<Result<KeptObject>> HintReader::of_key(std::vector<NodeId> targets, std::st
   auto work = [this, targets = std::move(targets), data_key = std::move(data_key)] {
     return find(targets, data_key);
   };
-  auto finding = on_lane<KeptObject>(reads_, line_, deadline, std::move(work));
+  auto finding = on_lane<KeptObject>(reads_, disk_queue_, deadline, std::move(work));
   co_return co_await std::move(finding);
 }
 

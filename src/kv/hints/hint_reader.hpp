@@ -9,6 +9,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/deadline.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>
@@ -84,7 +85,7 @@ class HintReader {
   std::atomic<std::int64_t> kept_ = 0;
   mutable std::mutex targets_mutex_;
   std::map<NodeId, std::int64_t> targets_;  // none with 0
-  Line line_;
+  Semaphore disk_queue_{lane_queue_max};
 };
 
 }  // namespace ouro::kv

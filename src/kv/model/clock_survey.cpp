@@ -141,4 +141,15 @@ ClockComparison ClockSurvey::compare(Instant now) const {
   return result;
 }
 
+std::map<NodeId, Duration> ClockSurvey::peer_offsets(Instant now) const {
+  // A Duration spans 292 years, and a wrong clock may be further off.
+  constexpr auto offset_max = std::chrono::duration_cast<ClockOffset>(Duration::max());
+  std::map<NodeId, Duration> offsets;
+  for (const auto& [node, history] : peers_)
+    if (is_current(history, now))
+      offsets[node] =
+          std::clamp(history->newest.offset - local_->newest.offset, -offset_max, offset_max);
+  return offsets;
+}
+
 }  // namespace ouro::kv

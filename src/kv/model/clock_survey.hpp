@@ -55,6 +55,8 @@ class ClockSurvey {
   /// it about once a second or more often.
   TimeEstimate estimate(Instant now);
   ClockComparison compare(Instant now) const;
+  /// How far each peer with a current reading is ahead of the local clock.
+  std::map<NodeId, Duration> peer_offsets(Instant now) const;
 
  private:
   struct Reading {

@@ -33,7 +33,7 @@ struct WriteDemand {
 
 template <class T>
 Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write) {
-  const ByteSemaphore::Permit permit =
+  const Semaphore::Permit permit =
       co_await home.throttle->admit_write(home.loop->clock(), demand.bytes, demand.deadline);
   co_return co_await std::move(write);
 }

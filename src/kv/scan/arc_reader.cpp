@@ -2,60 +2,17 @@
 
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/scan/page_wire.hpp"
+#include "kv/scan/fan_out.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 
 #include <algorithm>
-#include <chrono>
+#include <array>
 #include <map>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
-
-using namespace std::chrono_literals;
-
-// A replica that has not answered for so long is given up for this request.
-constexpr Duration patience = 2s;
-
-struct Answer {
-  NodeId node{};
-  Result<Page> page = Page();
-};
-using Answers = Inbox<Answer>;
-
-Task<Result<Page>> ask_here(PageSource& source, PageOrder order, Instant deadline) {
-  return source.read(std::move(order), deadline);
-}
-Task<Result<Page>> ask_here(PageSource& source, LookOrder order, Instant deadline) {
-  return source.look(std::move(order), deadline);
-}
-// Somebody waits for a few keys; a list may take its time.
-constexpr PeerLane lane_of(const PageOrder&) { return PeerLane::bulk; }
-constexpr PeerLane lane_of(const LookOrder&) { return PeerLane::foreground; }
-
-template <class Order>
-Task<void> ask(ArcReader::Parts parts, NodeId node, Order order, Instant deadline,
-               std::shared_ptr<Answers> answers) {
-  Answer answer;
-  answer.node = node;
-  if (node == parts.with.self) {
-    answer.page = co_await ask_here(parts.source, std::move(order), deadline);
-  } else {
-    const PeerLane lane = lane_of(order);
-    Message request = encode(order);
-    const auto reply =
-        co_await parts.with.loop.peers().call(node, lane, std::move(request), deadline);
-    if (reply) {
-      answer.page = decode_page(*reply);
-    } else {
-      answer.page = reply.error();
-    }
-  }
-  answers->send(std::move(answer));
-}
 
 PageOrder part_of(const PageOrder& order, const std::vector<ring::Arc>& arcs, bool bearer) {
   PageOrder part = order;
@@ -64,14 +21,6 @@ PageOrder part_of(const PageOrder& order, const std::vector<ring::Arc>& arcs, bo
   return part;
 }
 LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) { return order; }
-
-Failure changed() {
-  Failure failure;
-  failure.code = FailureCode::stale_epoch;
-  failure.detail = "the cluster changed during the scan: try again";
-  failure.retryable = true;
-  return failure;
-}
 
 }  // namespace
 
@@ -152,6 +101,7 @@ struct ArcReader::Window {
 // Asks until enough replicas of each arc have told, and lets go the arcs that must wait.
 template <class Order>
 Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order, Instant deadline) {
+  const std::array abort_on{ErrorCode::stale_epoch};
   Clock& clock = parts_.with.loop.clock();
   const auto reachable = [this](NodeId node) { return parts_.with.loop.peers().reachable(node); };
   while (!window.complete()) {
@@ -160,27 +110,19 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
     Window::Plan plan = window.plan(coverage_, reachable, make_do_);
     if (plan.empty() && !window.complete())
       co_return quorum_not_met(first.told.size(), first.needed, false);
-    const auto answers = std::make_shared<Answers>(clock);
-    const Instant patient = std::min(deadline, clock.now() + patience);
+    FanOut<Order> fan_out(parts_.with, parts_.source, deadline);
     // One of them brings the values: this node, if it is among them.
     const NodeId here = parts_.with.self;
     const NodeId bearer = plan.contains(here) || plan.empty() ? here : plan.begin()->first;
-    for (const auto& [node, arcs] : plan)
-      parts_.with.nursery.spawn(
-          ask(parts_, node, part_of(order, arcs, node == bearer), patient, answers));
-    while (!plan.empty()) {
-      std::optional<Answer> answer = co_await answers->next(patient);
-      if (!answer) break;
-      const auto asked = plan.find(answer->node);
-      if (!answer->page && answer->page.error().code == ErrorCode::stale_epoch) co_return changed();
-      if (!answer->page && answer->page.error().code == ErrorCode::corruption)
-        corruption_ = answer->page.error().message;
-      const bool good =
-          answer->page && window.take(answer->node, asked->second, std::move(*answer->page));
-      if (!good) coverage_.failed(answer->node);
-      plan.erase(asked);
+    for (const auto& [node, arcs] : plan) fan_out.send(node, part_of(order, arcs, node == bearer));
+    auto responses = co_await fan_out.collect(abort_on);
+    for (auto& [node, page] : responses.pages)
+      if (!window.take(node, plan[node], std::move(page))) coverage_.failed(node);
+    for (const auto& [node, error] : responses.failed) {
+      coverage_.failed(node);
+      if (error.code == ErrorCode::corruption) corruption_ = error.message;
     }
-    for (const auto& [node, arcs] : plan) coverage_.failed(node);
+    if (responses.aborted) co_return cluster_changed_during_scan();
   }
   co_return std::nullopt;
 }
@@ -240,18 +182,13 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
         plan[node].push_back(arc.arc);
   }
   order.kept = true;
-  const auto answers = std::make_shared<Answers>(parts_.with.loop.clock());
-  const Instant patient = std::min(deadline, parts_.with.loop.clock().now() + patience);
-  for (const auto& [node, arcs] : plan)
-    parts_.with.nursery.spawn(ask(parts_, node, part_of(order, arcs, true), patient, answers));
-  bool all = true;
-  while (!plan.empty()) {
-    std::optional<Answer> answer = co_await answers->next(patient);
-    if (!answer) co_return false;
-    const auto asked = plan.find(answer->node);
-    all = answer->page && window.take(answer->node, asked->second, std::move(*answer->page)) && all;
-    plan.erase(asked);
-  }
+  FanOut<PageOrder> fan_out(parts_.with, parts_.source, deadline);
+  for (const auto& [node, arcs] : plan) fan_out.send(node, part_of(order, arcs, true));
+  const std::span<const ErrorCode> never_abort;
+  auto responses = co_await fan_out.collect(never_abort);
+  bool all = responses.failed.empty();
+  for (auto& [node, page] : responses.pages)
+    all = window.take(node, plan[node], std::move(page)) && all;
   co_return all;
 }
 

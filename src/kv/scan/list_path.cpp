@@ -80,11 +80,12 @@ struct ListPath::Walk {
 
 Task<Outcome<Listing>> ListPath::list(List request) {
   if (auto wrong = check_list(request)) co_return std::move(*wrong);
-  Turns::Turn turn(turns_, request.limit <= few_names ? 1 : long_list);
+  const std::size_t weight = request.limit <= few_names ? 1 : long_list;
   // What is left of the time is for the list.
   const Instant now = parts_.with.loop.clock().now();
-  const bool my_turn = co_await turn.comes(now + (request.deadline - now) / 2);
-  if (!my_turn) co_return too_busy();
+  const LoopSemaphore::Permit permit =
+      co_await lists_.acquire(parts_.with.loop.clock(), weight, now + (request.deadline - now) / 2);
+  if (!permit.granted()) co_return too_busy();
   const Instant began = parts_.with.loop.clock().now();
   Outcome<Listing> listing = Failure();
   while (true) {

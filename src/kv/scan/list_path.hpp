@@ -2,13 +2,13 @@
 #pragma once
 
 #include "kv/coordinator.hpp"
-#include "kv/flow/turns.hpp"
 #include "kv/model/batcher.hpp"
 #include "kv/scan/arc_reader.hpp"
 #include "kv/scan/list_cursor.hpp"
 #include "kv/scan/list_items.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/name_reader.hpp"
+#include "runtime/semaphore.hpp"
 
 #include <optional>
 #include <string>
@@ -28,7 +28,7 @@ class ListPath final : public Lister {
         coordinator_(coordinator),
         batcher_(batcher),
         names_(parts.with, parts.source),
-        turns_(parts.with.loop.clock(), at_once * long_list, waiting_max) {}
+        lists_(at_once * long_list, waiting_max) {}
 
   Task<Outcome<Listing>> list(List request) override;
 
@@ -61,7 +61,7 @@ class ListPath final : public Lister {
   Coordinator& coordinator_;  // of single keys
   Batcher& batcher_;
   NameReader names_;
-  Turns turns_;
+  LoopSemaphore lists_;
 };
 
 }  // namespace ouro::kv

@@ -2,63 +2,14 @@
 
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
-#include "kv/scan/name_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 
 #include <algorithm>
-#include <chrono>
-#include <set>
+#include <array>
 #include <utility>
 
 namespace ouro::kv {
-namespace {
-
-using namespace std::chrono_literals;
-
-// A replica that has not answered for so long is given up for this request.
-constexpr Duration patience = 2s;
-
-struct Answer {
-  NodeId node{};
-  Result<NamePage> page = NamePage();
-};
-using Answers = Inbox<Answer>;
-
-Task<void> ask(Collaborators with, NodeId node, NameOrder order, Instant deadline,
-               std::shared_ptr<Answers> answers) {
-  // Somebody waits for a few keys; a long list may take its time.
-  const PeerLane lane = order.keys <= few_names ? PeerLane::foreground : PeerLane::bulk;
-  Message request = encode(order);
-  const auto reply = co_await with.loop.peers().call(node, lane, std::move(request), deadline);
-  Answer answer;
-  answer.node = node;
-  if (reply) {
-    answer.page = decode_names(*reply);
-  } else {
-    answer.page = reply.error();
-  }
-  answers->send(std::move(answer));
-}
-
-Failure changed() {
-  Failure failure;
-  failure.code = FailureCode::stale_epoch;
-  failure.detail = "the cluster changed during the scan: try again";
-  failure.retryable = true;
-  return failure;
-}
-
-}  // namespace
-
-/// What the nodes of a plan said.
-struct NameReader::Heard {
-  std::vector<NamePage> pages;
-  std::set<NodeId> failed;  ///< Did not answer, or not well.
-  bool changed = false;     ///< The cluster: somebody knows better.
-  bool unordered = false;   ///< Somebody does not know the order of its names.
-};
 
 bool NameReader::still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const {
   return plan.view.get() == &view && plan.asked == asked &&
@@ -116,13 +67,18 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     plan = last_ = *made;
   }
   while (true) {
-    Heard heard = co_await ask_all(plan, order, deadline);
-    if (heard.changed) co_return changed();
-    if (heard.unordered) co_return std::optional<ToldNames>();
-    if (heard.failed.empty())
+    auto responses = co_await ask_all(plan, order, deadline);
+    if (responses.aborted == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
+    // A node does not know the order of its names.
+    if (responses.aborted) co_return std::optional<ToldNames>();
+    if (responses.failed.empty()) {
+      std::vector<NamePage> pages;
+      pages.reserve(responses.pages.size());
+      for (auto& [node, page] : responses.pages) pages.push_back(std::move(page));
       co_return std::optional<ToldNames>(
-          merge_names(std::move(heard.pages), plan->needed, order.backwards));
-    for (const NodeId node : heard.failed) coverage.failed(node);
+          merge_names(std::move(pages), plan->needed, order.backwards));
+    }
+    for (const auto& [node, error] : responses.failed) coverage.failed(node);
     if (with_.loop.clock().now() >= deadline) co_return too_late(0, plan->needed.front(), false);
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
     if (!made) co_return made.error();
@@ -130,11 +86,11 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
   }
 }
 
-Task<NameReader::Heard> NameReader::ask_all(PlanPointer plan, NameOrder order, Instant deadline) {
-  const auto answers = std::make_shared<Answers>(with_.loop.clock());
-  const Instant patient = std::min(deadline, with_.loop.clock().now() + patience);
+Task<FanOut<NameOrder>::Responses> NameReader::ask_all(PlanPointer plan, NameOrder order,
+                                                       Instant deadline) {
+  const std::array abort_on{ErrorCode::stale_epoch, ErrorCode::unsupported};
+  FanOut<NameOrder> fan_out(with_, source_, deadline);
   const std::uint64_t keys = order.keys;
-  Heard heard;
   std::optional<NameOrder> own;
   for (const auto& [node, share] : plan->shares) {
     order.arcs = share.arcs;
@@ -142,33 +98,13 @@ Task<NameReader::Heard> NameReader::ask_all(PlanPointer plan, NameOrder order, I
     // Names know no arcs: a node with a part of these has about that part of the next keys.
     const std::uint64_t expected = keys * share.arcs.count() / order.arc_count;
     order.keys = static_cast<std::uint32_t>(std::min(keys, expected * 5 / 4 + 16));
-    heard.failed.insert(node);  // until it has answered
     if (node == with_.self)
       own = order;
     else
-      with_.nursery.spawn(ask(with_, node, order, patient, answers));
+      fan_out.send(node, order);
   }
-  if (own) {
-    // While the others are on their way.
-    Answer answer;
-    answer.node = with_.self;
-    answer.page = co_await source_.names(std::move(*own), patient);
-    answers->send(std::move(answer));
-  }
-  for (std::size_t left = plan->shares.size(); left > 0; --left) {
-    std::optional<Answer> answer = co_await answers->next(patient);
-    if (!answer) break;
-    if (answer->page) {
-      heard.pages.push_back(std::move(*answer->page));
-      heard.failed.erase(answer->node);
-      continue;
-    }
-    const ErrorCode error = answer->page.error().code;
-    heard.changed = heard.changed || error == ErrorCode::stale_epoch;
-    heard.unordered = heard.unordered || error == ErrorCode::unsupported;
-    if (heard.changed || heard.unordered) break;
-  }
-  co_return heard;
+  if (own) co_await fan_out.call(with_.self, std::move(*own));  // while the others are on their way
+  co_return co_await fan_out.collect(abort_on);
 }
 
 }  // namespace ouro::kv

@@ -4,6 +4,7 @@
 #include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "kv/scan/coverage.hpp"
+#include "kv/scan/fan_out.hpp"
 #include "kv/scan/merge_names.hpp"
 #include "kv/scan/page_source.hpp"
 
@@ -57,8 +58,7 @@ class NameReader {
   Outcome<PlanPointer> make_plan(std::shared_ptr<const cluster::View> view, const Asked& asked,
                                  Coverage& coverage) const;
   bool still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const;
-  struct Heard;
-  Task<Heard> ask_all(PlanPointer plan, NameOrder order, Instant deadline);
+  Task<FanOut<NameOrder>::Responses> ask_all(PlanPointer plan, NameOrder order, Instant deadline);
 
   Collaborators with_;
   PageSource& source_;

@@ -64,7 +64,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   auto work = [&db = parts_.db, shared, limits = parts_.limits] {
     return shared->backwards ? read_last(db, *shared, limits) : read_page(db, *shared, limits);
   };
-  auto reading = on_lane<Page>(parts_.lane, line_, until(deadline), std::move(work));
+  auto reading = on_lane<Page>(parts_.lane, disk_queue_, until(deadline), std::move(work));
   Result<Page> page = co_await std::move(reading);
   if (page) co_await give_way(page->visited, deadline);
   // What was removed from this node meanwhile must not look like absence.
@@ -85,7 +85,7 @@ Task<Result<Page>> PageSource::read_kept(std::shared_ptr<const PageOrder> order,
   auto work = [&db = parts_.db, view = parts_.metadata.view(), order, limits = parts_.limits] {
     return order->whole ? read_hints(db, *order, limits) : kv::read_kept(db, *view, *order, limits);
   };
-  auto reading = on_lane<Page>(parts_.lane, line_, until(deadline), std::move(work));
+  auto reading = on_lane<Page>(parts_.lane, disk_queue_, until(deadline), std::move(work));
   Result<Page> page = co_await std::move(reading);
   // Hints of a halved arc or a parted bucket have dots that the order's clocks do not count.
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
@@ -104,7 +104,7 @@ Task<Result<Page>> PageSource::look(LookOrder order, Instant deadline) {
   Result<Page> page = look_at(parts_.db, *shared, ReadMode::cached);
   if (page || page.error().code != ErrorCode::would_block) co_return page;
   auto work = [&db = parts_.db, shared] { return look_at(db, *shared, ReadMode::blocking); };
-  auto reading = on_lane<Page>(parts_.lane, line_, until(deadline), std::move(work));
+  auto reading = on_lane<Page>(parts_.lane, disk_queue_, until(deadline), std::move(work));
   page = co_await std::move(reading);
   if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   co_return page;
@@ -146,7 +146,7 @@ Task<Result<NamePage>> PageSource::names(NameOrder order, Instant deadline) {
     auto work = [&db = parts_.db, shared] {
       return read_names(db, *shared, {}, ReadMode::blocking);
     };
-    auto reading = on_lane<NamePage>(parts_.lane, line_, until(deadline), std::move(work));
+    auto reading = on_lane<NamePage>(parts_.lane, disk_queue_, until(deadline), std::move(work));
     page = co_await std::move(reading);
     if (page && shared->keys > few_names) co_await give_way(page->visited, deadline);
   }

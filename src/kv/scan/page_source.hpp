@@ -13,6 +13,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/deadline.hpp"
 #include "runtime/message.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
@@ -63,7 +64,7 @@ class PageSource {
   Status check(const cluster::View& view, const AskedArcs& asked) const;
 
   Parts parts_;
-  Line line_;
+  Semaphore disk_queue_{lane_queue_max};
   Checked checked_;
 };
 

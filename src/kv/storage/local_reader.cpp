@@ -17,7 +17,7 @@ Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Dea
   auto work = [this, arc, data_key = std::move(data_key)] {
     return read_now(arc, data_key, ReadMode::blocking);
   };
-  auto reading = on_lane<LocalObject>(lane_, line_, deadline, std::move(work));
+  auto reading = on_lane<LocalObject>(lane_, disk_queue_, deadline, std::move(work));
   co_return co_await std::move(reading);
 }
 

@@ -9,6 +9,7 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "runtime/deadline.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
 #include <atomic>
@@ -63,7 +64,7 @@ class LocalReader {
 
   engine::Db& db_;
   Lane& lane_;
-  Line line_;
+  Semaphore disk_queue_{lane_queue_max};
   RebuildGate rebuilding_;
   std::atomic<int> stream_rows_ = 0;
   std::atomic<unsigned> newest_bits_ = 0;

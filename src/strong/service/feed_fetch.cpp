@@ -68,11 +68,12 @@ Task<Outcome<void>> fetch_in_turn(Subscription& subscription, FeedFetch& fetch, 
   const bool lists = fetch.gaps.empty();
   const std::size_t calls =
       lists ? subscription.route().layout.shards_of(fetch.prefix).size() : fetch.gaps.size();
-  kv::Turns::Turn turn(subscription.fetches(), std::max(calls, fetch_weight_min));
-  const bool admitted = co_await turn.comes(deadline);
-  if (!admitted || fetch.waiter == nullptr) co_return too_many_fetches();
+  Clock& clock = subscription.client().clock();
+  const LoopSemaphore::Permit permit =
+      co_await subscription.fetches().acquire(clock, std::max(calls, fetch_weight_min), deadline);
+  if (!permit.granted() || fetch.waiter == nullptr) co_return too_many_fetches();
   if (lists) co_return co_await fetch_page(subscription, fetch, deadline);
-  const Instant until = std::min(deadline, subscription.client().clock().now() + feed_call_timeout);
+  const Instant until = std::min(deadline, clock.now() + feed_call_timeout);
   co_return co_await fetch_gaps(subscription, fetch, until);
 }
 

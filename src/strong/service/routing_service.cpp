@@ -1,5 +1,6 @@
 // The Service of a data loop: validates requests and sends each to the shard that decides it.
 #include "runtime/coroutine.hpp"
+#include "runtime/semaphore.hpp"
 #include "strong/factory.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/service/listing.hpp"
@@ -29,18 +30,6 @@ constexpr Duration lock_retry_spacing = std::chrono::microseconds(100);
 /// Half of a loop's client connections, so that waiters leave room for those who hold the locks.
 constexpr std::size_t loop_lock_waits_max = 2048;
 constexpr std::size_t listed_locks_max = 1000;
-
-/// Counts one request that may wait for a lock, for as long as it lives.
-class LockWait {
- public:
-  explicit LockWait(std::shared_ptr<std::size_t> count) : count_(std::move(count)) { ++*count_; }
-  LockWait(const LockWait&) = delete;
-  LockWait& operator=(const LockWait&) = delete;
-  ~LockWait() { --*count_; }
-
- private:
-  std::shared_ptr<std::size_t> count_;
-};
 
 template <class T>
 Task<Outcome<T>> failed(Failure failure) {
@@ -96,9 +85,9 @@ class RoutingService final : public LoopService {
                         "wait must be 0 to " + std::to_string(lock_wait_seconds_max) + " seconds"};
     // At the limit, a request can still take a lock that is free.
     const bool waits = acquire.wait > Duration::zero();
-    const bool admitted = waits && *lock_waits_ < loop_lock_waits_max;
-    std::optional<LockWait> counted;
-    if (admitted) counted.emplace(lock_waits_);
+    LoopSemaphore::Permit permit;
+    if (waits) permit = lock_waits_.try_acquire(1);
+    const bool admitted = permit.granted();
     const Instant until = client_.clock().now() + acquire.wait;
     const ShardRequest request = AcquireCall{acquire.name, acquire.lease, admitted, acquire.caller};
     Outcome<LockGrant> grant = co_await call_first<LockGrant>(target, request, CallKind::write);
@@ -175,7 +164,7 @@ class RoutingService final : public LoopService {
       const Duration slice = std::min(until - now, lock_wait_slice - spread);
       const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(slice).count();
       const AwaitCall wait{grant.lease, grant.token, static_cast<std::uint32_t>(wait_ms)};
-      const Duration pause = lock_retry_spacing * static_cast<Duration::rep>(*lock_waits_);
+      const Duration pause = lock_retry_spacing * static_cast<Duration::rep>(lock_waits_.used());
       LeaderCall request{route->address(0), encode_shard_request(wait), CallKind::read,
                          std::min(target.deadline, now + slice + lock_wait_timeout), pause};
       const Outcome<LockGrant> latest = co_await call<LockGrant>(std::move(request));
@@ -222,7 +211,7 @@ class RoutingService final : public LoopService {
 
   ShardClient client_;
   Subscriptions subscriptions_{client_};
-  std::shared_ptr<std::size_t> lock_waits_ = std::make_shared<std::size_t>(0);
+  LoopSemaphore lock_waits_{loop_lock_waits_max};
 };
 
 }  // namespace

@@ -59,7 +59,7 @@ Subscription::Subscription(ShardClient& client, BucketRoute route, bool values)
       route_(std::move(route)),
       values_(values),
       fanout_(route_.layout.shards, event_buffer_bytes),
-      fetches_(clock_, fetch_calls_max, waiting_fetches_max),
+      fetches_(fetch_calls_max, waiting_fetches_max),
       shards_(route_.layout.shards) {}
 
 void Subscription::follow(const Shards& shards) {

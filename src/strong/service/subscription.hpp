@@ -1,7 +1,7 @@
 // Receives the events of a bucket once for all watches of a data loop.
 #pragma once
 
-#include "kv/flow/turns.hpp"
+#include "runtime/semaphore.hpp"
 #include "strong/model/event_fanout.hpp"
 #include "strong/service/shard_client.hpp"
 
@@ -35,7 +35,7 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   bool values() const { return values_; }
   EventFanout& fanout() { return fanout_; }
   /// Bounds the calls that feeds make by themselves. The unit is one call.
-  kv::Turns& fetches() { return fetches_; }
+  LoopSemaphore& fetches() { return fetches_; }
   /// Set once the bucket is dropped.
   const std::optional<Failure>& failure() const { return failure_; }
 
@@ -92,7 +92,7 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   const BucketRoute route_;
   const bool values_;
   EventFanout fanout_;
-  kv::Turns fetches_;
+  LoopSemaphore fetches_;
   std::vector<Shard> shards_;
   std::map<std::uint64_t, Confirmation*> confirmations_;  // by ticket
   std::uint64_t last_ticket_ = 0;

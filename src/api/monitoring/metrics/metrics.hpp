@@ -2,7 +2,6 @@
 #pragma once
 
 #include "api/monitoring/metrics/exposition.hpp"
-#include "api/monitoring/vitals/clock_watch.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/instruments.hpp"
 #include "api/monitoring/vitals/recorder.hpp"
@@ -24,19 +23,14 @@ struct Traffic {
 /// docs/operating/metrics.md has the list of names, which a test compares.
 class Metrics {
  public:
-  Metrics(const Instruments& instruments, const Recorder& recorder, const ClockWatch& clocks,
-          Traffic traffic)
-      : instruments_(instruments),
-        recorder_(recorder),
-        clocks_(clocks),
-        traffic_(std::move(traffic)) {}
+  Metrics(const Instruments& instruments, const Recorder& recorder, Traffic traffic)
+      : instruments_(instruments), recorder_(recorder), traffic_(std::move(traffic)) {}
 
   std::string text(MetricsFormat format) const;
 
  private:
   const Instruments& instruments_;
   const Recorder& recorder_;
-  const ClockWatch& clocks_;
   const Traffic traffic_;
 };
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "api/monitoring/metrics/exposition.hpp"
-#include "api/monitoring/vitals/clock_watch.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/instruments.hpp"
 #include "api/monitoring/vitals/vitals.hpp"
@@ -21,7 +20,7 @@ void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops);
 void write_access(Exposition& out, const Instruments& instruments);
 void write_traces(Exposition& out, const SpanSink* spans);
 void write_cluster(Exposition& out, const Instruments& instruments);
-void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets);
+void write_clocks(Exposition& out, const Instruments& instruments);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
 void write_storage_health(Exposition& out, const Instruments& instruments);

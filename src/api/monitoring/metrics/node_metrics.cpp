@@ -67,15 +67,14 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
                  {{"peer", peer->name}});
 }
 
-void write_clocks(Exposition& out, const Instruments& instruments, const ClockOffsets& offsets) {
+void write_clocks(Exposition& out, const Instruments& instruments) {
   const auto view = instruments.metadata.view();
-  const cluster::Node* const self = view->node(instruments.self);
   if (view->nodes().size() > peers_max + 1) return;
   out.gauge("ouro_clock_skew_seconds",
             "Offset of a peer's clock from this node's; negative if the peer is behind.");
-  for (const auto& [name, ahead] : offsets)
-    if (self == nullptr || name != self->name)
-      out.sample(std::chrono::duration<double>(ahead).count(), {{"peer", name}});
+  for (const auto& [id, ahead] : instruments.clock_offsets())
+    if (const cluster::Node* const peer = view->node(id))
+      out.sample(std::chrono::duration<double>(ahead).count(), {{"peer", peer->name}});
 }
 
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals) {

@@ -15,6 +15,7 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,10 @@ struct Instruments {
   /// Around this node's broken links. Any thread.
   std::function<std::vector<cluster::Route>()> routes = [] {
     return std::vector<cluster::Route>();
+  };
+  /// How far the clock of each peer that responds is ahead of this node's. Any thread.
+  std::function<std::map<NodeId, Duration>()> clock_offsets = [] {
+    return std::map<NodeId, Duration>();
   };
 };
 

@@ -22,8 +22,7 @@ Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
       recorder_(instruments_, loop, documents),
       copies_(
           {documents, instruments_.metadata, loop.peers(), instruments_.self, recorder_.history()}),
-      clocks_(documents),
-      metrics_(instruments_, recorder_, clocks_, std::move(traffic)),
+      metrics_(instruments_, recorder_, std::move(traffic)),
       hub_(instruments_, documents, recorder_, loop, std::move(run)),
       timer_(loop.clock().make_timer()),
       nursery_(loop.executor(), loop.clock()) {}
@@ -32,7 +31,6 @@ void Observatory::start() { nursery_.spawn(run()); }
 
 Task<void> Observatory::run() {
   Instant due = loop_.clock().now();
-  Instant clocks_due = due;
   Instant copies_due = due;
   while (!closing_) {
     co_await recorder_.tick();
@@ -41,12 +39,6 @@ Task<void> Observatory::run() {
       nursery_.spawn(copies_.refresh());
     }
     co_await hub_.tick();
-    if (loop_.clock().now() >= clocks_due) {
-      // At the beginning they come one by one.
-      const bool all = clocks_.offsets()->size() == instruments_.metadata.view()->nodes().size();
-      clocks_due = loop_.clock().now() + (all ? ClockWatch::interval : interval);
-      nursery_.spawn(clocks_.look());
-    }
     due = std::max(due + interval, loop_.clock().now());
     if (!closing_) co_await timer_->wait_until(due);
   }

@@ -4,7 +4,6 @@
 #include "api/http/health.hpp"
 #include "api/monitoring/events/event_hub.hpp"
 #include "api/monitoring/metrics/metrics.hpp"
-#include "api/monitoring/vitals/clock_watch.hpp"
 #include "api/monitoring/vitals/history_copies.hpp"
 #include "api/monitoring/vitals/instruments.hpp"
 #include "api/monitoring/vitals/recorder.hpp"
@@ -39,7 +38,6 @@ class Observatory {
   Loop& loop_;
   Recorder recorder_;
   HistoryCopies copies_;
-  ClockWatch clocks_;
   Metrics metrics_;
   EventHub hub_;
   std::unique_ptr<Timer> timer_;

@@ -128,6 +128,8 @@ class Reader {
   std::string_view sized() { return take(varint_up_to(rest_.size())); }
   std::string_view bytes(std::size_t count) { return take(count); }
 
+  /// Makes the reader bad, for a value that fits but is invalid.
+  void fail() noexcept { ok_ = false; }
   bool ok() const noexcept { return ok_; }
   /// All was read and nothing is left over.
   bool finished() const noexcept { return ok_ && rest_.empty(); }

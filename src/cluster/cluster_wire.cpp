@@ -1,6 +1,6 @@
 #include "cluster/cluster_wire.hpp"
 
-#include "base/coding.hpp"
+#include "base/fields.hpp"
 #include "cluster/state/command_codec.hpp"
 
 #include <algorithm>
@@ -13,133 +13,83 @@ namespace {
 constexpr std::uint8_t wire_format = 1;
 constexpr std::size_t members_max = StateLimits::members;
 
-Message message_of(MessageKind kind, std::string meta) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(kind);
-  message.meta = std::move(meta);
-  return message;
-}
-
-bool is(const Message& message, MessageKind kind) {
-  return message.kind == static_cast<std::uint16_t>(kind);
-}
-
 Error damaged() {
   return {ErrorCode::corruption, "cannot decode a node's response about the cluster"};
 }
 
 // An answer begins with the format and the code of an error, 0 if there is none.
 template <class T>
-std::string answer_start(const Result<T>& answer) {
-  std::string meta;
-  put_fixed(meta, wire_format);
-  put_fixed(meta, answer ? std::uint8_t{0} : static_cast<std::uint8_t>(answer.error().code));
-  if (!answer) put_sized(meta, answer.error().message);
-  return meta;
+Message encode_answer(MessageKind kind, const Result<T>& answer) {
+  const ErrorCode code = answer ? ErrorCode{} : answer.error().code;
+  const std::string rest = answer ? encode_fields(*answer) : encode_fields(answer.error().message);
+  return make_message(kind, encode_fields(format_byte(wire_format), fixed_width(code)) + rest);
 }
 
-Status read_start(Reader& reader) {
-  if (reader.fixed<std::uint8_t>() != wire_format)
-    return reader.ok() ? Error{ErrorCode::unsupported, "a node responded in a newer format"}
-                       : damaged();
-  const auto code = reader.fixed<std::uint8_t>();
-  if (!reader.ok()) return damaged();
-  if (code == 0) return {};
-  const std::string_view text = reader.sized();
-  if (!reader.finished()) return damaged();
-  const auto known = static_cast<ErrorCode>(code);
-  return Error{name(known) == "unknown" ? ErrorCode::closed : known, std::string(text)};
+template <class T>
+Result<T> decode_answer(MessageKind kind, const Message& message) {
+  if (!has_kind(message, kind) || message.meta.empty()) return damaged();
+  FieldDecoder<> io(message.meta);
+  io(format_byte(wire_format));
+  if (!io.ok()) return Error{ErrorCode::unsupported, "a node responded in a newer format"};
+  Error error{};
+  T value;
+  io(fixed_width(error.code));
+  if (error.code == ErrorCode{})
+    io(value);
+  else
+    io(error.message);
+  if (!io.done()) return damaged();
+  if (error.code == ErrorCode{}) return value;
+  if (name(error.code) == "unknown") error.code = ErrorCode::closed;
+  return error;
 }
 
 }  // namespace
 
-bool was_removed(const Welcome& roster, NodeId node) {
-  return node < roster.next_node &&
-         std::ranges::find(roster.members, node, &PeerAddress::node) == roster.members.end();
+void fields(auto& io, Applied& v) {
+  io(fixed_width(v.epoch), fixed_width(v.changed), fixed_width(v.node), fixed_width(v.change_ended),
+     v.what);
+}
+void fields(auto& io, Welcome& v) {
+  const auto address = [&io](auto& peer) {
+    io(fixed_width(peer.node), peer.host, fixed_width(peer.port));
+  };
+  io(fixed_width(v.cluster), fixed_width(v.hash_seed), fixed_width(v.node),
+     sequence_of(v.members, members_max, address), fixed_width(v.next_node),
+     sequence_of(v.begun, members_max, fixed_width));
+  if (io.trailing(v.founding != 0)) io(fixed_width(v.founding));
+}
+void fields(auto& io, ProcessName& v) {
+  io(format_byte(wire_format), fixed_width(v.node), fixed_width(v.run));
 }
 
 Message encode_request(MessageKind kind, const Command& command) {
-  return message_of(kind, encode_command(command));
+  return make_message(kind, encode_command(command));
 }
 
-Message refused_message() { return message_of(MessageKind::refused, {}); }
+Message refused_message() { return make_message(MessageKind::refused, {}); }
 
 Message encode_outcome(const Result<Applied>& outcome) {
-  std::string meta = answer_start(outcome);
-  if (outcome) {
-    put_fixed(meta, outcome->epoch);
-    put_fixed(meta, static_cast<std::uint8_t>(outcome->changed));
-    put_fixed(meta, to_integer(outcome->node));
-    put_fixed(meta, static_cast<std::uint8_t>(outcome->change_ended));
-    put_sized(meta, outcome->what);
-  }
-  return message_of(MessageKind::outcome, std::move(meta));
+  return encode_answer(MessageKind::outcome, outcome);
 }
 
 Message encode_welcome(const Result<Welcome>& welcome) {
-  std::string meta = answer_start(welcome);
-  if (welcome) {
-    put_fixed(meta, welcome->cluster);
-    put_fixed(meta, welcome->hash_seed);
-    put_fixed(meta, to_integer(welcome->node));
-    put_varint(meta, welcome->members.size());
-    for (const PeerAddress& member : welcome->members) {
-      put_fixed(meta, to_integer(member.node));
-      put_sized(meta, member.host);
-      put_fixed(meta, member.port);
-    }
-    put_fixed(meta, to_integer(welcome->next_node));
-    put_varint(meta, welcome->begun.size());
-    for (const NodeId node : welcome->begun) put_fixed(meta, to_integer(node));
-    if (welcome->founding != 0) put_fixed(meta, welcome->founding);
-  }
-  return message_of(MessageKind::welcome, std::move(meta));
+  return encode_answer(MessageKind::welcome, welcome);
 }
 
 Result<Command> decode_request(const Message& message) { return decode_command(message.meta); }
 
 Result<Applied> decode_outcome(const Message& message) {
-  if (!is(message, MessageKind::outcome)) return damaged();
-  Reader reader(message.meta);
-  if (const Status start = read_start(reader); !start) return start.error();
-  Applied applied;
-  applied.epoch = reader.fixed<Epoch>();
-  applied.changed = reader.fixed<std::uint8_t>() != 0;
-  applied.node = NodeId(reader.fixed<std::uint32_t>());
-  applied.change_ended = reader.fixed<std::uint8_t>() != 0;
-  applied.what = reader.sized();
-  if (!reader.finished()) return damaged();
-  return applied;
+  return decode_answer<Applied>(MessageKind::outcome, message);
 }
 
 Result<Welcome> decode_welcome(const Message& message) {
-  if (!is(message, MessageKind::welcome)) return damaged();
-  Reader reader(message.meta);
-  if (const Status start = read_start(reader); !start) return start.error();
-  Welcome welcome;
-  welcome.cluster = reader.fixed<std::uint64_t>();
-  welcome.hash_seed = reader.fixed<std::uint64_t>();
-  welcome.node = NodeId(reader.fixed<std::uint32_t>());
-  const std::uint64_t count = reader.varint_up_to(members_max);
-  for (std::uint64_t i = 0; reader.ok() && i < count; ++i) {
-    PeerAddress member;
-    member.node = NodeId(reader.fixed<std::uint32_t>());
-    member.host = reader.sized();
-    member.port = reader.fixed<std::uint16_t>();
-    welcome.members.push_back(std::move(member));
-  }
-  welcome.next_node = NodeId(reader.fixed<std::uint32_t>());
-  const std::uint64_t begun = reader.varint_up_to(members_max);
-  for (std::uint64_t i = 0; reader.ok() && i < begun; ++i)
-    welcome.begun.push_back(NodeId(reader.fixed<std::uint32_t>()));
-  if (reader.ok() && !reader.finished()) welcome.founding = reader.fixed<std::uint64_t>();
-  if (!reader.finished()) return damaged();
-  return welcome;
+  return decode_answer<Welcome>(MessageKind::welcome, message);
 }
 
 Message encode_roster_request(const std::optional<Register>& asker) {
-  return message_of(MessageKind::roster,
-                    asker ? encode_command(Command{*asker, {}}) : std::string());
+  return make_message(MessageKind::roster,
+                      asker ? encode_command(Command{*asker, {}}) : std::string());
 }
 
 std::optional<Register> asker_of(const Message& roster_request) {
@@ -148,39 +98,28 @@ std::optional<Register> asker_of(const Message& roster_request) {
   return std::get<Register>(command->body);
 }
 
-Message encode_who() { return message_of(MessageKind::who, {}); }
+Message encode_who() { return make_message(MessageKind::who, {}); }
 
 Message encode_me(const ProcessName& process) {
-  std::string meta;
-  put_fixed(meta, wire_format);
-  put_fixed(meta, to_integer(process.node));
-  put_fixed(meta, process.run);
-  return message_of(MessageKind::me, std::move(meta));
+  return make_message(MessageKind::me, encode_fields(process));
 }
 
 Result<ProcessName> decode_me(const Message& message) {
-  Reader reader(message.meta);
-  const auto version = reader.fixed<std::uint8_t>();
   ProcessName process;
-  process.node = NodeId(reader.fixed<std::uint32_t>());
-  process.run = reader.fixed<std::uint64_t>();
-  if (!is(message, MessageKind::me) || version != wire_format || !reader.finished())
+  if (!has_kind(message, MessageKind::me) || !decode_fields(message.meta, process))
     return damaged();
   return process;
 }
 
 Message encode_epoch(MessageKind kind, Epoch epoch) {
-  std::string meta;
-  put_fixed(meta, wire_format);
-  put_fixed(meta, epoch);
-  return message_of(kind, std::move(meta));
+  return make_message(kind, encode_fields(format_byte(wire_format), fixed_width(epoch)));
 }
 
 Result<Epoch> decode_epoch(MessageKind kind, const Message& message) {
-  Reader reader(message.meta);
-  const auto version = reader.fixed<std::uint8_t>();
-  const auto epoch = reader.fixed<Epoch>();
-  if (!is(message, kind) || version != wire_format || !reader.finished()) return damaged();
+  Epoch epoch = 0;
+  if (!has_kind(message, kind) ||
+      !decode_fields(message.meta, format_byte(wire_format), fixed_width(epoch)))
+    return damaged();
   return epoch;
 }
 

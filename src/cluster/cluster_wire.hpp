@@ -6,6 +6,7 @@
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/commands.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/peers.hpp"
 
 #include <cstdint>
@@ -13,27 +14,8 @@
 
 namespace ouro::cluster {
 
-/// Message::kind. For ever.
-enum class MessageKind : std::uint16_t {
-  join = 140,  ///< Of a stranger: a Join command. Answered by a welcome.
-  welcome = 141,
-  propose = 142,  ///< To the leader: a command to carry through. Answered by an outcome.
-  outcome = 143,
-  refused = 144,  ///< The request was not understood; meta is empty.
-  reach = 145,    ///< "Answer once you have applied this epoch." Answered by what is applied then.
-  reached = 146,
-  roster = 147,  ///< "Who are the members, and where?" Also of strangers. Answered by a welcome.
-  who = 149,     ///< "Which run of which node are you?" Also of strangers.
-  me = 150,
-  relay = 151,  ///< As propose, to any member: the asker does not hear the leader.
-  /// To who leaves: "Answer once you have applied this epoch and keep nothing for others." Answered
-  /// like reach; by less than the epoch if it is not so in time, by cannot_part if its disk takes
-  /// no writes, so that it could not let go of them.
-  part = 154,
-};
+/// The answer to MessageKind::part of a node whose disk rejects writes.
 constexpr Epoch cannot_part = ~Epoch{0};
-constexpr std::uint16_t message_kind_min = 140;
-constexpr std::uint16_t message_kind_max = 179;
 
 /// What a new node needs to know.
 struct Welcome {
@@ -52,9 +34,6 @@ struct ProcessName {
   std::uint64_t run = 0;
   bool operator==(const ProcessName&) const = default;
 };
-
-/// Is `node` known to have been a member and to be none any more?
-bool was_removed(const Welcome& roster, NodeId node);
 
 Message encode_request(MessageKind kind, const Command& command);
 Message encode_outcome(const Result<Applied>& outcome);

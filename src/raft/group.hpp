@@ -11,6 +11,7 @@
 #include "raft/types.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
 
@@ -23,10 +24,6 @@
 #include <string_view>
 
 namespace ouro::raft {
-
-/// Kinds of the messages that Group::answer() takes (Message::kind).
-constexpr std::uint16_t message_kind_min = 100;
-constexpr std::uint16_t message_kind_max = 119;
 
 /// What the log is for. Called on the group's loop, never within a call of Group from that loop
 /// that returns a Task; must not block. Equal commands in equal order must give equal states.

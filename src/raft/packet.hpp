@@ -2,29 +2,12 @@
 #pragma once
 
 #include "raft/types.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <vector>
 
 namespace ouro::raft {
-
-/// Also the Message::kind on the wire: numbers are for ever.
-enum class PacketKind : std::uint16_t {
-  pre_vote = 100,  ///< Would you vote for me? (9.6)
-  pre_vote_answer = 101,
-  vote = 102,  ///< RequestVote (3.4)
-  vote_answer = 103,
-  append = 104,         ///< AppendEntries (3.5)
-  append_answer = 105,  ///< To append and install_snapshot.
-  heartbeat = 106,      ///< I lead; also confirms reads (6.4).
-  heartbeat_answer = 107,
-  install_snapshot = 108,  ///< (5.3) in one message
-  take_over = 109,         ///< TimeoutNow (3.10)
-  read = 110,              ///< A follower asks for a read index (6.4).
-  read_answer = 111,
-  forgot = 112,   ///< Answers a leader: my disk has forgotten what I promised.
-  readmit = 113,  ///< Answers that, once it has no vote any more.
-};
 
 struct Packet {
   PacketKind kind = PacketKind::heartbeat;

@@ -1,23 +1,21 @@
 #include "strong/request.hpp"
 
+#include "base/coding.hpp"
+#include "base/text.hpp"
+
 #include <array>
-#include <charconv>
 
 namespace ouro::strong {
 
 std::string format_revision(Revision revision) {
-  std::string text(16, '0');
-  for (std::size_t at = text.size(); revision != 0; revision >>= 4)
-    text[--at] = "0123456789abcdef"[revision & 15];
-  return text;
+  std::string bytes;
+  put_big64(bytes, revision);
+  return to_hex(bytes);
 }
 
 std::optional<Revision> parse_revision(std::string_view text) {
   if (text.size() != 16) return std::nullopt;
-  Revision revision = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), revision, 16);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return revision;
+  return parse_integer<Revision>(text, 16);
 }
 
 std::string_view name(FailureCode code) {

@@ -15,8 +15,7 @@ struct HandOver : Transfer {
   }
 
   Status ask(ArcId arc, Epoch epoch) {
-    std::string meta;
-    wire_parts::put_arc(meta, arc);
+    std::string meta = encode_fields(arc);
     put_fixed(meta, epoch);
     put_fixed(meta, std::uint8_t{1});
     Loop& loop = b().world().loop(0);
@@ -24,12 +23,13 @@ struct HandOver : Transfer {
     TransferHomes homes(stores, {{&b().source(), &b().receiver()}});
     Statistics statistics;
     const Heir heir{homes, statistics, std::make_shared<const cluster::View>(view()), source_b};
-    const Message order = wire_parts::message_of(HandOverKind::take, meta);
+    const Message order = make_message(HandOverKind::take, meta);
     const Instant deadline = loop.clock().now() + std::chrono::seconds(5);
     const Message reply = b().run(answer_hand_over(heir, source_a, order, deadline));
-    Reader reader(reply.meta);
-    StrictReader strict(reader);
-    return wire_parts::read_error(reply, reader, strict);
+    FieldDecoder<Syntax::canonical> io(reply.meta);
+    Status taken = wire_parts::read_status(io);
+    REQUIRE(io.done());
+    return taken;
   }
 };
 

@@ -44,6 +44,7 @@ suites += {'kv': [
     'hint_taker_test.cpp',
     'hint_test.cpp',
     'local_reader_test.cpp',
+    'message_bytes_test.cpp',
     'merge_history_test.cpp',
     'merge_test.cpp',
     'merge_traces_test.cpp',

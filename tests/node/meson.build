@@ -29,6 +29,7 @@ suites += {'node': [
     'hint_test.cpp',
     'key_report_test.cpp',
     'list_test.cpp',
+    'message_bytes_test.cpp',
     'readiness_test.cpp',
     'registration_test.cpp',
     'observe_test.cpp',

@@ -192,7 +192,7 @@ class AccessEdit {
 
   Status check_size() const {
     std::string bytes;
-    FieldWriter writer(bytes);
+    FieldEncoder writer(bytes);
     policy_fields(writer, next_);
     const bool fits = next_.roles.size() <= AccessLimits::roles &&
                       next_.users.size() <= AccessLimits::users &&

@@ -3,18 +3,12 @@
 
 #include "base/node_id.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <optional>
 
 namespace ouro::cluster {
-
-enum class RelayKind : std::uint16_t {
-  forward = 200,  ///< From the origin to the relay.
-  deliver = 201,  ///< From the relay to the target.
-  echo = 202,     ///< A wrapped request that tests a route, and its reply.
-  failed = 203,   ///< The relay's reply if its own call failed. The meta is that of an error frame.
-};
 
 constexpr std::uint16_t kind_of(RelayKind kind) { return static_cast<std::uint16_t>(kind); }
 

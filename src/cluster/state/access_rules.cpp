@@ -1,5 +1,6 @@
 #include "cluster/state/access_rules.hpp"
 
+#include "base/text.hpp"
 #include "cluster/state/rules.hpp"
 
 #include <algorithm>
@@ -126,8 +127,7 @@ Status check_user(const AccessState& access, std::string_view name, const User& 
 }
 
 Status check_token(const AccessState& access, std::string_view id, const AccessToken& token) {
-  if (id.size() != token_id_size || id.find_first_not_of("0123456789abcdef") != id.npos ||
-      token.digest.size() != token_digest_size)
+  if (id.size() != token_id_size || !is_lower_hex(id) || token.digest.size() != token_digest_size)
     return invalid("a token has a malformed id or digest");
   if (Status named = check_access_name("user", token.user); !named) return named;
   if (!access.users.contains(token.user))
@@ -136,9 +136,7 @@ Status check_token(const AccessState& access, std::string_view id, const AccessT
 }
 
 Status check_key_fingerprint(std::string_view fingerprint) {
-  if (fingerprint.size() == key_fingerprint_size &&
-      fingerprint.find_first_not_of("0123456789abcdef") == fingerprint.npos)
-    return {};
+  if (fingerprint.size() == key_fingerprint_size && is_lower_hex(fingerprint)) return {};
   return invalid(
       "a key's fingerprint is the SHA-256 of the certificate's public key, as 64 lower-case "
       "hexadecimal digits");

@@ -8,186 +8,73 @@
 #include <utility>
 
 namespace ouro::cluster {
+
+void fields(auto& io, Join& v) {
+  io(v.registration, at_most(v.name, StateLimits::name_bytes), v.seat);
+  if (io.trailing(!v.key.empty())) io(at_most(v.key, StateLimits::node_key_bytes));
+}
+void fields(auto& io, Register& v) {
+  io(v.node, v.registration);
+  if (io.trailing(!v.earlier_boots.empty())) io(at_most(v.earlier_boots, earlier_boots_max));
+}
+void fields(auto& io, StageLeave& v) { io(v.node); }
+void fields(auto& io, StageReplace& v) { io(v.old, v.node); }
+void fields(auto& io, StageWeight& v) { io(v.node, v.weight); }
+void fields(auto& io, StageZone& v) { io(v.node, at_most(v.zone, StateLimits::name_bytes)); }
+void fields(auto& io, Unstage& v) { io(v.node); }
+void fields(auto& io, CommitPlan& v) {
+  io(fixed_width(v.hash), at_most(v.target, ring::arc_count_max));
+}
+void fields(auto& io, StartArcs& v) { io(v.change, at_most(v.arcs, ring::arc_count_max)); }
+void fields(auto& io, Covered& v) { io(v.change, v.session, v.arc, v.node, fixed_width(v.hash)); }
+void fields(auto& io, FinishArcs& v) { io(v.change, at_most(v.arcs, ring::arc_count_max)); }
+void fields(auto& io, Abort& v) { io(v.change); }
+void fields(auto& io, ForgetLost& v) {
+  io(at_most(v.nodes, StateLimits::members), v.accept_data_loss);
+}
+void fields(auto& io, SetBucket& v) {
+  io(bucket_name_field(v.name), v.properties);
+  if (io.trailing(v.content != BucketContent::unknown || v.hold != 0))
+    io(at_most(v.content, BucketContent::unseen), v.hold);
+}
+void fields(auto& io, DropBucket& v) { io(bucket_name_field(v.name)); }
+void fields(auto& io, SetDefaults& v) { io(v.properties); }
+void fields(auto& io, DoubleArcs& v) { io(v.arcs); }
+void fields(auto& io, SetFeatureLevel& v) { io(v.level); }
+void fields(auto& /*io*/, SealBoots& /*v*/) {}
+void fields(auto& io, CloseBoots& v) { io(v.sealed, at_most(v.digests, StateLimits::digests)); }
+void fields(auto& io, CloseNames& v) {
+  io(sequence_of(v.names, StateLimits::bucket_names, bucket_name_field));
+}
+void fields(auto& io, ForgetNames& v) {
+  io(v.closed, sequence_of(v.names, StateLimits::bucket_names, bucket_name_field));
+}
+void fields(auto& io, TruncateBucket& v) { io(bucket_name_field(v.name)); }
+void fields(auto& io, HoldBucket& v) { io(bucket_name_field(v.name), v.release); }
+void fields(auto& io, SetNodeKey& v) { io(v.node, at_most(v.key, StateLimits::node_key_bytes)); }
+void fields(auto& io, CreateStrong& v) {
+  io(bucket_name_field(v.name), at_most(v.step, CreateStep::cancel), v.since, v.properties);
+}
+void fields(auto& io, ReportShard& v) {
+  io(bucket_name_field(v.name), v.shard, v.group, v.wanted_at, v.sealed);
+}
+void fields(auto& io, RecoverShards& v) {
+  io(bucket_name_field(v.name), v.era, map_of(v.survivors, shards_max));
+}
+void fields(auto& io, RaiseEra& v) { io(v.above, bucket_name_field(v.bucket)); }
+void fields(auto& io, RecordBackup& v) { io(v.backup); }
+
+/// What follows the kind and the form. A decoder's body already has the right alternative.
+void fields(auto& io, Command& v) {
+  io(v.origin);
+  std::visit([&io](auto& body) { io(body); }, v.body);
+}
+
 namespace {
 
 // A kind's number is its place in CommandBody plus one; new ones are added at the end. The form
 // counts the versions of one kind's fields.
 constexpr std::uint8_t form = 1;
-
-template <class Io, class Value>
-void registration_fields(Io& io, Value& registration) {
-  io.fixed64(registration.instance);
-  io.fixed64(registration.run);
-  io.number(registration.boot);
-  io.text(registration.host, StateLimits::host_bytes);
-  io.number(registration.http_port);
-  io.number(registration.peer_port);
-  features_fields(io, registration.features);
-}
-
-template <class Io, class Body>
-void join_fields(Io& io, Body& body) {
-  registration_fields(io, body.registration);
-  io.text(body.name, StateLimits::name_bytes);
-  seat_fields(io, body.seat);
-  io.later(!body.key.empty(), [&] { io.text(body.key, StateLimits::node_key_bytes); });
-}
-
-template <class Io, class Body>
-void node_key_fields(Io& io, Body& body) {
-  io.number(body.node);
-  io.text(body.key, StateLimits::node_key_bytes);
-}
-
-template <class Io, class Body>
-void register_fields(Io& io, Body& body) {
-  io.number(body.node);
-  registration_fields(io, body.registration);
-  io.later(!body.earlier_boots.empty(), [&] {
-    io.sequence(body.earlier_boots, earlier_boots_max, [&io](auto& boot) { io.number(boot); });
-  });
-}
-
-template <class Io, class Value>
-void arcs_fields(Io& io, Value& body) {
-  io.number(body.change);
-  io.sequence(body.arcs, ring::arc_count_max, [&io](auto& arc) { io.number(arc); });
-}
-
-template <class Io, class Body>
-void names_fields(Io& io, Body& body) {
-  io.sequence(body.names, StateLimits::bucket_names,
-              [&io](auto& name) { io.text(name, StateLimits::bucket_name_bytes); });
-}
-
-template <class Io, class Body>
-void covered_fields(Io& io, Body& body) {
-  io.number(body.change);
-  io.number(body.session);
-  io.number(body.arc);
-  io.number(body.node);
-  io.fixed64(body.hash);
-}
-
-template <class Io, class Body>
-void set_bucket_fields(Io& io, Body& body) {
-  io.text(body.name, StateLimits::bucket_name_bytes);
-  properties_fields(io, body.properties);
-  io.later(body.content != BucketContent::unknown || body.hold != 0, [&] {
-    io.number(body.content, static_cast<std::uint64_t>(BucketContent::unseen));
-    io.number(body.hold);
-  });
-}
-
-template <class Io, class Body>
-void hold_bucket_fields(Io& io, Body& body) {
-  io.text(body.name, StateLimits::bucket_name_bytes);
-  io.number(body.release);
-}
-
-template <class Io, class Body>
-void plan_fields(Io& io, Body& body) {
-  io.fixed64(body.hash);
-  owners_fields(io, body.target);
-}
-
-template <class Io, class Body>
-void close_boots_fields(Io& io, Body& body) {
-  io.number(body.sealed);
-  digests_fields(io, body.digests);
-}
-
-template <class Kind>
-constexpr bool is_strong_command =
-    std::is_same_v<Kind, CreateStrong> || std::is_same_v<Kind, ReportShard> ||
-    std::is_same_v<Kind, RecoverShards> || std::is_same_v<Kind, RaiseEra>;
-
-template <class Io, class Body>
-void strong_command_fields(Io& io, Body& body) {
-  using Kind = std::remove_const_t<Body>;
-  if constexpr (std::is_same_v<Kind, CreateStrong>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.step, static_cast<std::uint64_t>(CreateStep::cancel));
-    io.number(body.since);
-    properties_fields(io, body.properties);
-  } else if constexpr (std::is_same_v<Kind, ReportShard>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.shard);
-    io.number(body.group);
-    io.number(body.wanted_at);
-    io.number(body.sealed, 1);
-  } else if constexpr (std::is_same_v<Kind, RecoverShards>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-    io.number(body.era);
-    const auto number = [&io](auto& value) { io.number(value); };
-    io.map(body.survivors, shards_max, number, number);
-  } else {
-    io.number(body.above);
-    io.text(body.bucket, StateLimits::bucket_name_bytes);
-  }
-}
-
-// One overload serves both directions: Body is const when it is written.
-template <class Io, class Body>
-void body_fields(Io& io, Body& body) {
-  using Kind = std::remove_const_t<Body>;
-  if constexpr (std::is_same_v<Kind, Join>) {
-    join_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, SetNodeKey>) {
-    node_key_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, ChangeAccess>) {
-    change_access_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, Register>) {
-    register_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, StageLeave> || std::is_same_v<Kind, Unstage>) {
-    io.number(body.node);
-  } else if constexpr (std::is_same_v<Kind, StageReplace>) {
-    io.number(body.old);
-    io.number(body.node);
-  } else if constexpr (std::is_same_v<Kind, StageWeight>) {
-    io.number(body.node);
-    io.number(body.weight);
-  } else if constexpr (std::is_same_v<Kind, StageZone>) {
-    io.number(body.node);
-    io.text(body.zone, StateLimits::name_bytes);
-  } else if constexpr (std::is_same_v<Kind, CommitPlan>) {
-    plan_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, StartArcs> || std::is_same_v<Kind, FinishArcs>) {
-    arcs_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, Covered>) {
-    covered_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, Abort>) {
-    io.number(body.change);
-  } else if constexpr (std::is_same_v<Kind, ForgetLost>) {
-    io.sequence(body.nodes, StateLimits::members, [&io](auto& node) { io.number(node); });
-    io.number(body.accept_data_loss, 1);
-  } else if constexpr (std::is_same_v<Kind, SetBucket>) {
-    set_bucket_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, DropBucket> || std::is_same_v<Kind, TruncateBucket>) {
-    io.text(body.name, StateLimits::bucket_name_bytes);
-  } else if constexpr (std::is_same_v<Kind, HoldBucket>) {
-    hold_bucket_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, SetDefaults>) {
-    properties_fields(io, body.properties);
-  } else if constexpr (std::is_same_v<Kind, DoubleArcs>) {
-    io.number(body.arcs);
-  } else if constexpr (std::is_same_v<Kind, SetFeatureLevel>) {
-    io.number(body.level);
-  } else if constexpr (std::is_same_v<Kind, CloseBoots>) {
-    close_boots_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, CloseNames>) {
-    names_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, ForgetNames>) {
-    io.number(body.closed);
-    names_fields(io, body);
-  } else if constexpr (std::is_same_v<Kind, RecordBackup>) {
-    backup_record_fields(io, body.backup);
-  } else if constexpr (is_strong_command<Kind>) {
-    strong_command_fields(io, body);
-  } else {
-    static_assert(std::is_same_v<Kind, SealBoots>);
-  }
-}
 
 template <std::size_t... Kinds>
 CommandBody empty_body(std::size_t kind, std::index_sequence<Kinds...>) {
@@ -199,13 +86,8 @@ CommandBody empty_body(std::size_t kind, std::index_sequence<Kinds...>) {
 }  // namespace
 
 std::string encode_command(const Command& command) {
-  std::string bytes;
-  put_fixed(bytes, static_cast<std::uint8_t>(command.body.index() + 1));
-  put_fixed(bytes, form);
-  FieldWriter writer(bytes);
-  origin_fields(writer, command.origin);
-  std::visit([&](const auto& body) { body_fields(writer, body); }, command.body);
-  return bytes;
+  const auto kind = static_cast<std::uint8_t>(command.body.index() + 1);
+  return encode_fields(fixed_width(kind), format_byte(form), command);
 }
 
 Result<Command> decode_command(std::string_view bytes) {
@@ -221,10 +103,7 @@ Result<Command> decode_command(std::string_view bytes) {
                      ", which this build does not know: start a newer ouro"};
   Command command;
   command.body = empty_body(kind - 1u, std::make_index_sequence<kinds>());
-  FieldReader reader(bytes.substr(2));
-  origin_fields(reader, command.origin);
-  std::visit([&](auto& body) { body_fields(reader, body); }, command.body);
-  if (!reader.finished() || encode_command(command) != bytes)
+  if (!decode_fields(bytes.substr(2), command) || encode_command(command) != bytes)
     return Error{ErrorCode::corruption,
                  "a command of kind " + std::to_string(kind) + " in the metadata log is corrupt"};
   return command;

@@ -1,71 +1,35 @@
-// The fields of what commands and snapshots of the metadata both hold. For the two codecs only.
+// The fields of the types that commands, snapshots and bootstrap messages have in common.
 #pragma once
 
-#include "cluster/state/fields.hpp"
+#include "base/fields.hpp"
+#include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
 
 namespace ouro::cluster {
 
-template <class Io, class Value>
-void origin_fields(Io& io, Value& origin) {
-  io.text(origin.who, StateLimits::who_bytes);
-  io.number(origin.wall_us);
+void fields(auto& io, Origin& v) { io(at_most(v.who, StateLimits::who_bytes), v.wall_us); }
+void fields(auto& io, Seat& v) { io(at_most(v.zone, StateLimits::name_bytes), v.weight); }
+void fields(auto& io, Features& v) { io(v.min, v.max); }
+void fields(auto& io, ArcDigest& v) { io(v.arc, v.n, fixed_width(v.hash)); }
+
+void fields(auto& io, Registration& v) {
+  io(fixed_width(v.instance), fixed_width(v.run), v.boot, at_most(v.host, StateLimits::host_bytes),
+     v.http_port, v.peer_port, v.features);
 }
 
-template <class Io, class Value>
-void seat_fields(Io& io, Value& seat) {
-  io.text(seat.zone, StateLimits::name_bytes);
-  io.number(seat.weight);
+void fields(auto& io, BucketProperties& v) {
+  io(v.n, v.r, v.w, v.pr, v.pw, at_most(v.conflicts, Conflicts::strong),
+     at_most(v.durability, Durability::memory), v.sloppy, v.require_context, v.watch, v.ttl_seconds,
+     v.siblings_max, v.value_max, v.generation, at_most(v.placement, StateLimits::name_bytes));
+  if (v.conflicts == Conflicts::strong) io(v.shards);
 }
 
-template <class Io, class Value>
-void features_fields(Io& io, Value& features) {
-  io.number(features.min);
-  io.number(features.max);
+void fields(auto& io, BackupRecord& v) {
+  io(at_most(v.id, StateLimits::backup_id_bytes),
+     at_most(v.destination, StateLimits::backup_destination_bytes), v.started_us, v.finished_us,
+     v.keys, v.bytes);
 }
 
-template <class Io, class Value>
-void properties_fields(Io& io, Value& properties) {
-  io.number(properties.n);
-  io.number(properties.r);
-  io.number(properties.w);
-  io.number(properties.pr);
-  io.number(properties.pw);
-  io.number(properties.conflicts, static_cast<std::uint64_t>(Conflicts::strong));
-  io.number(properties.durability, static_cast<std::uint64_t>(Durability::memory));
-  io.number(properties.sloppy, 1);
-  io.number(properties.require_context, 1);
-  io.number(properties.watch, 1);
-  io.number(properties.ttl_seconds);
-  io.number(properties.siblings_max);
-  io.number(properties.value_max);
-  io.number(properties.generation);
-  io.text(properties.placement, StateLimits::name_bytes);
-  if (properties.conflicts == Conflicts::strong) io.number(properties.shards);
-}
-
-template <class Io, class Value>
-void digests_fields(Io& io, Value& digests) {
-  io.sequence(digests, StateLimits::digests, [&io](auto& digest) {
-    io.number(digest.arc);
-    io.number(digest.n);
-    io.fixed64(digest.hash);
-  });
-}
-
-template <class Io, class Value>
-void owners_fields(Io& io, Value& owners) {
-  io.sequence(owners, ring::arc_count_max, [&io](auto& owner) { io.number(owner); });
-}
-
-template <class Io, class Value>
-void backup_record_fields(Io& io, Value& backup) {
-  io.text(backup.id, StateLimits::backup_id_bytes);
-  io.text(backup.destination, StateLimits::backup_destination_bytes);
-  io.number(backup.started_us);
-  io.number(backup.finished_us);
-  io.number(backup.keys);
-  io.number(backup.bytes);
-}
+inline constexpr auto bucket_name_field = at_most(StateLimits::bucket_name_bytes);
 
 }  // namespace ouro::cluster

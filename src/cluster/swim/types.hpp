@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <algorithm>
 #include <array>
@@ -72,17 +73,6 @@ struct Record {
   Accusers accusers;  ///< Of a suspect; empty otherwise.
   bool operator==(const Record&) const = default;
 };
-
-/// Stay as they are for ever: they are Message::kind on the wire.
-enum class PacketKind : std::uint16_t {
-  ping = 120,
-  ack = 121,       ///< Answers a ping, or a ping_req whose target answered.
-  ping_req = 122,  ///< "Ping `target` for me."
-  nack = 123,      ///< Answers a ping_req whose target has not answered: "I am fine, it is not."
-  gossip = 124,    ///< Only records; no answer.
-};
-/// The transport's answer to a gossip packet; carries nothing.
-constexpr std::uint16_t gossip_taken = 125;
 
 struct Packet {
   PacketKind kind{};

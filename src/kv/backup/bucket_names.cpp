@@ -1,7 +1,6 @@
 #include "kv/backup/bucket_names.hpp"
 
 #include "kv/hints/hint.hpp"
-#include "kv/scan/page_wire.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/wire/wire_parts.hpp"
@@ -54,48 +53,24 @@ Result<BucketReply> local_buckets(engine::Db& db, const cluster::View& view,
   return reply;
 }
 
-Message encode(const BucketQuery& query) {
-  std::string meta;
-  put_varint(meta, query.hints ? 1 : 0);
-  put_sized(meta, query.position);
-  return wire_parts::message_of(ScanKind::buckets, std::move(meta));
+void fields(auto& io, BucketQuery& v) { io(v.hints, v.position); }
+void attachment_fields(auto& io, BucketReply& v) {
+  io(v.next, at_most(v.names, bucket_reply_names_max));
 }
 
+Message encode(const BucketQuery& query) { return wire_parts::to_wire(ScanKind::buckets, query); }
+
 Result<BucketQuery> decode_bucket_query(const Message& message) {
-  Reader reader(message.meta);
-  BucketQuery query;
-  query.hints = reader.varint_up_to(1) == 1;
-  query.position = reader.sized();
-  if (!wire_parts::is(message, ScanKind::buckets) || !reader.ok())
-    return wire_parts::malformed(message);
-  return query;
+  return wire_parts::from_wire<BucketQuery, Syntax::extensible>(ScanKind::buckets, message);
 }
 
 Message encode_bucket_reply(const Result<BucketReply>& reply) {
-  if (!reply)
-    return wire_parts::message_of(ScanKind::buckets_reply, wire_parts::error_bytes(reply.error()));
-  std::string bytes;
-  put_sized(bytes, reply->next);
-  put_varint(bytes, reply->names.size());
-  for (const std::string& name : reply->names) put_sized(bytes, name);
-  Message message = wire_parts::message_of(ScanKind::buckets_reply, std::string(1, '\0'));
-  message.attachment.emplace_back(std::move(bytes));
-  return message;
+  return wire_parts::reply_to_wire(ScanKind::buckets_reply, reply);
 }
 
 Result<BucketReply> decode_bucket_reply(const Message& message) {
-  if (!wire_parts::is(message, ScanKind::buckets_reply)) return wire_parts::malformed(message);
-  Reader head(message.meta);
-  StrictReader strict(head);
-  if (const Status told = wire_parts::read_error(message, head, strict); !told) return told.error();
-  const SharedBytes bytes = wire_parts::attachment_of(message);
-  Reader reader(bytes.view());
-  BucketReply reply;
-  reply.next = reader.sized();
-  const std::uint64_t count = reader.varint_up_to(bucket_reply_names_max);
-  while (reply.names.size() < count && reader.ok()) reply.names.emplace_back(reader.sized());
-  if (!reader.ok()) return wire_parts::malformed(message);
-  return reply;
+  return wire_parts::reply_from_wire<BucketReply, Syntax::extensible>(ScanKind::buckets_reply,
+                                                                      message);
 }
 
 }  // namespace ouro::kv

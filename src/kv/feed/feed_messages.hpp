@@ -9,20 +9,13 @@
 #include "kv/model/dot_set.hpp"
 #include "ring/token.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class FeedKind : std::uint16_t {
-  activity = 70,
-  activity_reply = 71,
-  changes = 72,
-  changes_reply = 73,
-};
 
 /// "In which arcs has something changed since?" Answered as soon as there is one, or with none at
 /// the deadline.

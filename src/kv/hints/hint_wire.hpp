@@ -7,6 +7,7 @@
 #include "base/result.hpp"
 #include "kv/hints/hint.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -14,16 +15,6 @@
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class HintKind : std::uint16_t {
-  keep = 40,
-  keep_reply = 41,
-  deliver = 42,
-  deliver_reply = 43,
-  control = 44,
-  control_reply = 45,
-};
 
 /// Is a message of this kind a request about hints?
 bool is_hint_request(std::uint16_t kind);

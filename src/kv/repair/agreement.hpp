@@ -7,14 +7,12 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class AgreeKind : std::uint16_t { agree = 52, agree_reply = 53 };
 
 /// "What have you seen of these boots?" Answered once the node has applied the seal.
 struct AgreeOrder {

@@ -7,15 +7,13 @@
 #include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class CompareKind : std::uint16_t { compare = 50, compare_reply = 51 };
 
 /// "My clock of this arc hashes to..."
 struct ClockMark {

@@ -15,30 +15,21 @@ constexpr Duration part_within = 2s;
 
 }  // namespace
 
+void fields(auto& io, RepairControl& v) {
+  io(at_most(v.action, RepairControl::Action::run));
+  if (io.trailing(v.arc.has_value())) io(fixed_width(io.decoding ? v.arc.emplace() : *v.arc));
+}
+
 Message encode(const RepairControl& control) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(RepairControlKind::control);
-  put_fixed(message.meta, static_cast<std::uint8_t>(control.action));
-  if (control.arc) put_fixed(message.meta, *control.arc);
-  return message;
+  return wire_parts::to_wire(RepairControlKind::control, control);
 }
 
 Result<RepairControl> decode_repair_control(const Message& message) {
-  Reader reader(message.meta);
-  RepairControl control;
-  const auto action = reader.fixed<std::uint8_t>();
-  if (reader.ok() && !reader.finished()) control.arc = reader.fixed<ring::Arc>();
-  const bool known = message.kind == static_cast<std::uint16_t>(RepairControlKind::control);
-  if (!known || !reader.finished() || action > 2) return wire_parts::malformed(message);
-  control.action = static_cast<RepairControl::Action>(action);
-  return control;
+  return wire_parts::from_wire<RepairControl>(RepairControlKind::control, message);
 }
 
 Message encode_repair_control_reply() {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(RepairControlKind::control_reply);
-  message.meta.assign(1, 0);
-  return message;
+  return make_message(RepairControlKind::control_reply, wire_parts::encode_status({}));
 }
 
 Task<RepairStatus> RepairDoor::status(bool all_arcs) { return node_.status(all_arcs); }

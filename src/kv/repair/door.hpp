@@ -5,15 +5,13 @@
 #include "kv/repair/desk.hpp"
 #include "kv/repair/repair_collaborators.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class RepairControlKind : std::uint16_t { control = 58, control_reply = 59 };
 
 struct RepairControl {
   enum class Action : std::uint8_t { pause, resume, run };

@@ -4,14 +4,12 @@
 #include "base/result.hpp"
 #include "kv/repair/forensics.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <string>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class NotesKind : std::uint16_t { notes = 56, notes_reply = 57 };
 
 struct NotesOrder {
   ArcId arc;

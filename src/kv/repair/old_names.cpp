@@ -4,9 +4,6 @@
 #include "kv/storage/bucket_places.hpp"
 #include "kv/wire/wire_parts.hpp"
 
-#include <string_view>
-#include <utility>
-
 namespace ouro::kv {
 
 using namespace wire_parts;
@@ -16,58 +13,28 @@ namespace {
 constexpr std::uint64_t names_max = 4096;
 constexpr std::size_t name_size_max = 256;
 
-void put_names(std::string& meta, const std::vector<std::string>& names) {
-  put_varint(meta, names.size());
-  for (const std::string& name : names) put_sized(meta, name);
-}
-
-bool read_names(Reader& reader, std::vector<std::string>& names) {
-  StrictReader strict(reader);
-  const std::uint64_t count = strict.number(names_max);
-  for (std::uint64_t i = 0; i < count && strict.ok(); ++i)
-    names.emplace_back(strict.text(name_size_max));
-  return strict.ok() && reader.finished();
-}
-
 }  // namespace
 
-Message encode(const OldNamesOrder& order) {
-  std::string meta;
-  put_fixed(meta, order.epoch);
-  put_fixed(meta, order.generation);
-  put_names(meta, order.names);
-  return message_of(OldNamesKind::ask, std::move(meta));
+void fields(auto& io, OldNamesOrder& v) {
+  io(fixed_width(v.epoch), fixed_width(v.generation),
+     sequence_of(v.names, names_max, at_most(name_size_max)));
+}
+void fields(auto& io, OldNames& v) {
+  io(v.swept, sequence_of(v.used, names_max, at_most(name_size_max)));
+}
+
+Message encode(const OldNamesOrder& order) { return to_wire(OldNamesKind::ask, order); }
+
+Result<OldNamesOrder> decode_old_names(const Message& message) {
+  return from_wire<OldNamesOrder>(OldNamesKind::ask, message);
 }
 
 Message encode_reply(const Result<OldNames>& answer) {
-  if (!answer) return message_of(OldNamesKind::answer, error_bytes(answer.error()));
-  std::string meta(1, 0);
-  meta.push_back(answer->swept ? 1 : 0);
-  put_names(meta, answer->used);
-  return message_of(OldNamesKind::answer, std::move(meta));
-}
-
-Result<OldNamesOrder> decode_old_names(const Message& message) {
-  Reader reader(message.meta);
-  OldNamesOrder order;
-  order.epoch = reader.fixed<Epoch>();
-  order.generation = reader.fixed<std::uint64_t>();
-  if (!is(message, OldNamesKind::ask) || !read_names(reader, order.names))
-    return malformed(message);
-  return order;
+  return reply_to_wire(OldNamesKind::answer, answer);
 }
 
 Result<OldNames> decode_old_names_reply(const Message& message) {
-  if (!is(message, OldNamesKind::answer)) return malformed(message);
-  Reader reader(message.meta);
-  StrictReader strict(reader);
-  if (const Status answered = read_error(message, reader, strict); !answered)
-    return answered.error();
-  OldNames names;
-  const auto swept = reader.fixed<std::uint8_t>();
-  if (swept > 1 || !read_names(reader, names.used)) return malformed(message);
-  names.swept = swept == 1;
-  return names;
+  return reply_from_wire<OldNames>(OldNamesKind::answer, message);
 }
 
 Result<OldNames> look_for(engine::Db& db, const OldNamesOrder& order) {

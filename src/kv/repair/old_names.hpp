@@ -6,15 +6,13 @@
 #include "base/result.hpp"
 #include "engine/db.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class OldNamesKind : std::uint16_t { ask = 32, answer = 33 };
 
 /// "Of which of these have you keys?" Answered once the node has applied the epoch.
 struct OldNamesOrder {

@@ -13,16 +13,6 @@ namespace {
 
 constexpr Duration refill_within = std::chrono::seconds(2);
 
-bool is(const Message& message, RefillKind kind) {
-  return message.kind == static_cast<std::uint16_t>(kind);
-}
-
-Message of(RefillKind kind) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(kind);
-  return message;
-}
-
 /// A round of differences. They go by the clock, which was given up: what is left here is not in
 /// it.
 bool wants_differences(const Message& request) {
@@ -35,13 +25,13 @@ bool wants_differences(const Message& request) {
 
 bool RefillDoor::takes(const Message& request, const RebuildGate& rebuilding) {
   if (!rebuilding.active()) return false;
-  if (!is_transfer_request(request.kind)) return is(request, RefillKind::ask);
+  if (!is_transfer_request(request.kind)) return has_kind(request, RefillKind::ask);
   const Result<ArcId> arc = transfer_arc(request);
   return arc && rebuilding.covers(*arc);
 }
 
 Task<Message> RefillDoor::answer(NodeId from, Message request, Instant deadline) {
-  if (is(request, RefillKind::ask)) co_return of(RefillKind::answer);
+  if (has_kind(request, RefillKind::ask)) co_return make_message(RefillKind::answer);
   if (!is_transfer_request(request.kind)) co_return not_served();
   if (request.kind == static_cast<std::uint16_t>(TransferKind::open)) {
     Task<bool> asking = is_refilling(from, deadline);
@@ -62,11 +52,11 @@ Task<Message> RefillDoor::answer(NodeId from, Message request, Instant deadline)
 
 Task<bool> RefillDoor::is_refilling(NodeId node, Instant deadline) {
   deadline = std::min(deadline, loop_.clock().now() + refill_within);
-  Message question = of(RefillKind::ask);
+  Message question = make_message(RefillKind::ask);
   const Result<Message> reply =
       co_await loop_.peers().call(node, PeerLane::bulk, std::move(question), deadline);
   if (!reply) co_return false;
-  co_return is(*reply, RefillKind::answer);
+  co_return has_kind(*reply, RefillKind::answer);
 }
 
 }  // namespace ouro::kv

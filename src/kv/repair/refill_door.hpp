@@ -3,18 +3,13 @@
 
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/transfer/transfer_homes.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class RefillKind : std::uint16_t {
-  ask = 30,     ///< "Were you repaired, and have not got your data again?" Meta is empty.
-  answer = 31,  ///< Yes. Whoever serves as usual does not understand the question.
-};
 
 /// Nothing, but to others in the same state: they get all that is here. Two nodes that were
 /// repaired at once would otherwise wait for each other for ever, and each may have what the other

@@ -7,6 +7,7 @@
 #include "kv/wire/wire_parts.hpp"
 
 #include <utility>
+#include <vector>
 
 namespace ouro::kv {
 namespace {
@@ -92,74 +93,39 @@ Result<SumsStep> add_sums(const ArcSnapshot& at, const SumsOrder& order, SumsSte
   return step;
 }
 
-Message encode(const SumsOrder& order) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(SumsKind::sums);
-  put_arc(message.meta, order.arc);
-  put_fixed(message.meta, order.as_of);
-  if (order.keys) {
-    put_sized(message.meta, order.keys->start);
-    put_sized(message.meta, order.keys->end);
-  }
-  return message;
+void fields(auto& io, SumsOrder& v) {
+  io(v.arc, fixed_width(v.as_of));
+  if (!io.trailing(v.keys.has_value())) return;
+  if (io.decoding) v.keys.emplace();
+  io(at_most(v.keys->start, key_bytes_max), at_most(v.keys->end, key_bytes_max));
+}
+void fields(auto& io, Sums& v) {
+  std::uint8_t settled = v.settled ? 1 : 0;
+  io(fixed_width(v.clock), fixed_width(settled), fixed_width(v.leaves));
+  if (io.decoding) v.settled = settled == 1;
+}
+void attachment_fields(auto& io, Sums& v) {
+  if (!io.trailing(!v.keys.empty())) return;
+  std::vector<std::pair<std::string, std::uint64_t>> keys(v.keys.begin(), v.keys.end());
+  io(at_most(v.next, key_bytes_max), until_end(keys, input_limited, [&io](auto& key) {
+       io(at_most(key.first, key_bytes_max), fixed_width(key.second));
+     }));
+  if (io.decoding)
+    for (auto& [key, hash] : keys) v.keys[std::move(key)] = hash;
+}
+
+Message encode(const SumsOrder& order) { return to_wire(SumsKind::sums, order); }
+
+Result<SumsOrder> decode_sums(const Message& message) {
+  return from_wire<SumsOrder>(SumsKind::sums, message);
 }
 
 Message encode_reply(const Result<Sums>& answer) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(SumsKind::sums_reply);
-  if (!answer) {
-    message.meta = error_bytes(answer.error());
-    return message;
-  }
-  message.meta.assign(1, 0);
-  put_fixed(message.meta, answer->clock);
-  message.meta.push_back(answer->settled ? 1 : 0);
-  for (const std::uint64_t leaf : answer->leaves) put_fixed(message.meta, leaf);
-  if (answer->keys.empty()) return message;
-  std::string keys;
-  put_sized(keys, answer->next);
-  for (const auto& [key, hash] : answer->keys) {
-    put_sized(keys, key);
-    put_fixed(keys, hash);
-  }
-  message.attachment.emplace_back(std::move(keys));
-  return message;
-}
-
-Result<SumsOrder> decode_sums(const Message& message) {
-  Reader reader(message.meta);
-  SumsOrder order;
-  order.arc = read_arc(reader);
-  order.as_of = reader.fixed<WallTime>();
-  StrictReader sizes(reader);
-  if (reader.ok() && !reader.finished()) {
-    order.keys.emplace().start = sizes.text(key_bytes_max);
-    order.keys->end = sizes.text(key_bytes_max);
-  }
-  if (!is(message, SumsKind::sums) || !sizes.ok() || !reader.finished()) return malformed(message);
-  return order;
+  return reply_to_wire(SumsKind::sums_reply, answer);
 }
 
 Result<Sums> decode_sums_reply(const Message& message) {
-  if (!is(message, SumsKind::sums_reply)) return malformed(message);
-  Reader head(message.meta);
-  StrictReader strict(head);
-  if (const Status answered = read_error(message, head, strict); !answered) return answered.error();
-  Sums sums;
-  sums.clock = head.fixed<std::uint64_t>();
-  sums.settled = head.fixed<std::uint8_t>() == 1;
-  for (std::uint64_t& leaf : sums.leaves) leaf = head.fixed<std::uint64_t>();
-  if (!head.finished()) return malformed(message);
-  const SharedBytes keys = attachment_of(message);
-  Reader reader(keys.view());
-  StrictReader sizes(reader);
-  if (!reader.finished()) sums.next = sizes.text(key_bytes_max);
-  while (sizes.ok() && !reader.finished()) {
-    const std::string key(sizes.text(key_bytes_max));
-    sums.keys[key] = reader.fixed<std::uint64_t>();
-  }
-  if (!sizes.ok()) return malformed(message);
-  return sums;
+  return reply_from_wire<Sums>(SumsKind::sums_reply, message);
 }
 
 }  // namespace ouro::kv

@@ -9,6 +9,7 @@
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <array>
 #include <cstddef>
@@ -18,9 +19,6 @@
 #include <string>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class SumsKind : std::uint16_t { sums = 54, sums_reply = 55 };
 
 /// "What do you hold?" Values that expire before `as_of` or soon after it do not count: their
 /// owners drop them at different moments.

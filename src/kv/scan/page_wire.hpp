@@ -4,10 +4,11 @@
 // PeerLane::bulk. What follows the known fields is of a later version and ignored.
 #pragma once
 
-#include "base/coding.hpp"
+#include "base/fields.hpp"
 #include "base/result.hpp"
 #include "kv/scan/page.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <string>
@@ -17,23 +18,17 @@ namespace ouro::kv {
 /// That one message may ask for or tell.
 constexpr std::uint64_t page_keys_max = 65'536;
 
-/// Message::kind. For ever.
-enum class ScanKind : std::uint16_t {
-  page = 60,
-  look = 61,
-  page_reply = 62,  ///< To both.
-  names = 63,
-  names_reply = 64,
-  /// A PageOrder with `whole`. It is a kind of its own so that older nodes reject it.
-  whole_page = 65,
-  buckets = 66,  ///< See kv/backup/bucket_names.hpp.
-  buckets_reply = 67,
-};
-
-// A value as all these messages have it.
-void put_value(std::string& out, const PageValue& value);
-/// False if it does not decode. Its bytes are a part of `all`, which `reader` reads.
-bool read_value(Reader& reader, const SharedBytes& all, PageValue& value);
+/// A value in a page of either kind.
+void fields(auto& io, PageValue& v) {
+  // Set in the expiry if a stamp lead follows. Values have one from feature level 2 on.
+  constexpr std::uint64_t has_lead = std::uint64_t{1} << 63;
+  std::uint64_t expires = v.expires | (v.stamp_lead != 0 ? has_lead : 0);
+  io(v.dot.actor.node, v.dot.actor.boot, v.dot.counter, fixed_width(v.stamp.packed), expires);
+  if (io.decoding) v.expires = expires & ~has_lead;
+  if (expires != v.expires) io(at_most(v.stamp_lead, v.stamp.microseconds()));
+  io(v.size, v.content_type, v.value);
+  io.require(well_formed(v.dot));
+}
 
 Message encode(const PageOrder& order);
 Message encode(const LookOrder& order);

@@ -1,9 +1,8 @@
 #include "kv/storage/arc_sizes.hpp"
 
-#include "base/coding.hpp"
+#include "base/fields.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/model/strict_reader.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/inbox.hpp"
@@ -32,7 +31,6 @@ constexpr ring::Arc arcs_at_once = 16;
 constexpr std::uint8_t format = 1;
 constexpr std::uint8_t report_format = 2;
 constexpr std::uint64_t sizes_max = cluster::StateLimits::digests;
-constexpr std::uint64_t number_max = std::numeric_limits<std::uint32_t>::max();
 
 /// `bytes` lie on the first `covered` tokens of `width`.
 std::uint64_t scaled(std::uint64_t bytes, std::uint64_t covered, std::uint64_t width) {
@@ -44,34 +42,31 @@ Error malformed() {
   return {ErrorCode::corruption, "cannot decode a peer's arc sizes: it may run another version"};
 }
 
-void put_sizes(std::string& body, const SizeByArc& sizes) {
-  put_varint(body, sizes.size());
-  for (const auto& [arc, bytes] : sizes) {
-    body.push_back(static_cast<char>(arc_kind(arc)));
-    put_varint(body, arc_number(arc));
-    put_varint(body, bytes);
-  }
+void size_fields(auto& io, SizeByArc& sizes) {
+  std::vector<std::pair<ArcId, std::uint64_t>> entries(sizes.begin(), sizes.end());
+  io(sequence_of(entries, sizes_max, [&](const auto& entry) {
+    std::uint8_t kind = arc_kind(entry.first);
+    std::uint32_t number = arc_number(entry.first);
+    std::uint64_t size = entry.second;
+    io(fixed_width(kind), number, size);
+    const std::optional<ArcId> arc = arc_id(kind, number);
+    io.require(arc.has_value());
+    if (io.decoding && arc) sizes[*arc] = size;
+  }));
 }
 
-SizeByArc read_sizes(Reader& reader, StrictReader& strict) {
-  SizeByArc sizes;
-  const std::uint64_t count = strict.number(sizes_max);
-  for (std::uint64_t i = 0; i < count && strict.ok(); ++i) {
-    const auto kind = reader.fixed<std::uint8_t>();
-    const auto arc = arc_id(kind, static_cast<std::uint32_t>(strict.number(number_max)));
-    const std::uint64_t size = strict.number(std::numeric_limits<std::uint64_t>::max());
-    if (arc)
-      sizes[*arc] = size;
-    else
-      strict.refuse();
-  }
-  return sizes;
+void report_fields(auto& io, SizeReport& report, std::uint8_t version) {
+  size_fields(io, report.bytes);
+  if (version != report_format) return;
+  size_fields(io, report.keys);
+  io(report.rate.initial, report.rate.limit);
 }
 
-Message sizes_reply(std::uint8_t version, std::string body) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(SizesKind::sizes_reply);
-  message.meta.push_back(static_cast<char>(version));
+Message sizes_reply(std::uint8_t version, SizeReport report) {
+  std::string body;
+  FieldEncoder io(body);
+  report_fields(io, report, version);
+  Message message = make_message(SizesKind::sizes_reply, encode_fields(format_byte(version)));
   message.attachment.emplace_back(std::move(body));
   return message;
 }
@@ -123,11 +118,7 @@ Status add_size(SizeByArc& sizes, engine::Db& db, const cluster::View& view, rin
   return {};
 }
 
-Message encode_sizes_request() {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(SizesKind::sizes);
-  return message;
-}
+Message encode_sizes_request() { return make_message(SizesKind::sizes); }
 
 Message encode_report_request(bool fresh) {
   Message message = encode_sizes_request();
@@ -135,20 +126,9 @@ Message encode_report_request(bool fresh) {
   return message;
 }
 
-Message encode(const SizeByArc& sizes) {
-  std::string body;
-  put_sizes(body, sizes);
-  return sizes_reply(format, std::move(body));
-}
+Message encode(const SizeByArc& sizes) { return sizes_reply(format, {sizes, {}, {}}); }
 
-Message encode(const SizeReport& report) {
-  std::string body;
-  put_sizes(body, report.bytes);
-  put_sizes(body, report.keys);
-  put_varint(body, report.rate.initial);
-  put_varint(body, report.rate.limit);
-  return sizes_reply(report_format, std::move(body));
-}
+Message encode(const SizeReport& report) { return sizes_reply(report_format, report); }
 
 Result<SizeReport> decode_report(const Message& message) {
   const bool is_reply = message.kind == static_cast<std::uint16_t>(SizesKind::sizes_reply) &&
@@ -156,24 +136,11 @@ Result<SizeReport> decode_report(const Message& message) {
   if (!is_reply) return malformed();
   const auto version = static_cast<std::uint8_t>(message.meta[0]);
   if (version != format && version != report_format) return malformed();
-  const std::string_view bytes = message.attachment.front();
-  Reader reader(bytes);
-  StrictReader strict(reader);
+  FieldDecoder<Syntax::canonical> io(message.attachment.front());
   SizeReport report;
-  report.bytes = read_sizes(reader, strict);
-  if (version == report_format) {
-    report.keys = read_sizes(reader, strict);
-    report.rate.initial = strict.number(std::numeric_limits<std::uint64_t>::max());
-    report.rate.limit = strict.number(std::numeric_limits<std::uint64_t>::max());
-  }
-  if (!strict.ok() || !reader.finished()) return malformed();
+  report_fields(io, report, version);
+  if (!io.done()) return malformed();
   return report;
-}
-
-Result<SizeByArc> decode_sizes(const Message& message) {
-  Result<SizeReport> report = decode_report(message);
-  if (!report) return report.error();
-  return std::move(report->bytes);
 }
 
 ArcSizes::ArcSizes(Parts parts)

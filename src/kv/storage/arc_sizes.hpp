@@ -13,6 +13,7 @@
 #include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
@@ -47,11 +48,8 @@ struct SizeReport {
   cluster::TransferRate rate;  ///< 0 in the reply of feature level 1.
 };
 
-/// Message::kind. For ever.
-enum class SizesKind : std::uint16_t { sizes = 152, sizes_reply = 153 };
 Message encode_sizes_request();
 Message encode(const SizeByArc& sizes);
-Result<SizeByArc> decode_sizes(const Message& message);
 /// Asks for a whole SizeReport. Older releases ignore that and reply with sizes alone. `fresh`:
 /// the node measures again unless it just has.
 Message encode_report_request(bool fresh);

@@ -11,33 +11,17 @@
 #include <utility>
 
 namespace ouro::kv {
+
+/// The sender is the source.
+void fields(auto& io, PullOrder& v) { io(v.arc, fixed_width(v.epoch), fixed_width(v.may_stream)); }
+
 namespace {
 
 /// A node that ends waits for the answer.
 constexpr Duration taken_within = std::chrono::seconds(5);
 
-/// Who sends it is the source.
-Message encode_take(const PullOrder& order) {
-  std::string meta;
-  wire_parts::put_arc(meta, order.arc);
-  put_fixed(meta, order.epoch);
-  put_fixed(meta, static_cast<std::uint8_t>(order.may_stream));
-  return wire_parts::message_of(HandOverKind::take, std::move(meta));
-}
-
-Result<PullOrder> decode_take(const Message& message) {
-  Reader reader(message.meta);
-  PullOrder order;
-  order.arc = wire_parts::read_arc(reader);
-  order.epoch = reader.fixed<Epoch>();
-  order.may_stream = reader.fixed<std::uint8_t>() != 0;
-  if (!reader.finished()) return wire_parts::malformed(message);
-  return order;
-}
-
 Message encode_take_reply(const Status& taken) {
-  std::string meta = taken ? std::string(1, '\0') : wire_parts::error_bytes(taken.error());
-  return wire_parts::message_of(HandOverKind::take_reply, std::move(meta));
+  return make_message(HandOverKind::take_reply, wire_parts::encode_status(taken));
 }
 
 Status check_heir(const Heir& heir, const PullOrder& order) {
@@ -53,13 +37,14 @@ Status check_heir(const Heir& heir, const PullOrder& order) {
 
 Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
   const Instant deadline = loop.clock().now() + taken_within;
+  Message request = wire_parts::to_wire(HandOverKind::take, order);
   const Result<Message> reply =
-      co_await loop.peers().call(owner, PeerLane::bulk, encode_take(order), deadline);
+      co_await loop.peers().call(owner, PeerLane::bulk, std::move(request), deadline);
   if (!reply) co_return reply.error();
-  if (!wire_parts::is(*reply, HandOverKind::take_reply)) co_return wire_parts::malformed(*reply);
-  Reader reader(reply->meta);
-  StrictReader strict(reader);
-  co_return wire_parts::read_error(*reply, reader, strict);
+  const auto body =
+      wire_parts::reply_body(static_cast<std::uint16_t>(HandOverKind::take_reply), *reply);
+  if (!body) co_return body.error();
+  co_return Status();
 }
 
 }  // namespace
@@ -88,7 +73,7 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
 }
 
 Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline) {
-  Result<PullOrder> order = decode_take(request);
+  Result<PullOrder> order = wire_parts::from_wire<PullOrder>(HandOverKind::take, request);
   if (!order) co_return refusal();
   if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);
   order->source = from;

@@ -12,6 +12,7 @@
 #include "kv/flow/statistics.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
 
@@ -22,9 +23,6 @@ namespace ouro::kv {
 
 class HomeStore;
 class TransferHomes;
-
-/// Message::kind. For ever.
-enum class HandOverKind : std::uint16_t { take = 160, take_reply = 161 };
 
 /// On the arc's home loop. Success: it may be dropped, for a node that stays durably has every
 /// write of it that this one has, or nobody can have them: its buckets are gone, or it is damaged

@@ -6,6 +6,7 @@
 #include "base/result.hpp"
 #include "kv/wire/message_view.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,12 +15,6 @@
 
 namespace ouro::kv {
 
-enum class BundleKind : std::uint16_t {
-  together = 8,  ///< Requests of one kind, for different keys. Answered by as many answers.
-  answers = 9,
-  left_out = 10,  ///< In place of an answer: certainly nothing was done for the request.
-  fetches = 11,   ///< Answered at once, by as many answers. From feature level 2.
-};
 constexpr std::size_t bundle_size_max = 1024;  ///< Messages.
 
 /// Packs messages for one node. Attachments are shared, not copied.

@@ -1,7 +1,6 @@
 #include "kv/wire/transfer_wire.hpp"
 
 #include "base/hash.hpp"
-#include "kv/model/strict_reader.hpp"
 #include "kv/wire/wire_parts.hpp"
 
 #include <utility>
@@ -15,51 +14,48 @@ constexpr std::uint64_t checksum_seed = 0x7472616e73666572;  // sets chunks apar
 constexpr std::uint64_t entries_max = 65'536;
 constexpr std::size_t key_bytes_max = 64 * 1024;
 
-std::string arc_bytes(ArcId arc) {
-  std::string meta;
-  put_arc(meta, arc);
-  return meta;
-}
-
 std::uint64_t checksum(std::string_view meta, std::string_view records) {
   return hash64(records, hash64(meta, checksum_seed));
 }
 
-void put_entry(std::string& meta, const ChunkEntry& entry) {
-  put_sized(meta, entry.data_key);
-  entry.names.encode(meta);
-  put_varint(meta, entry.size);
-}
-
-bool read_entry(Reader& reader, StrictReader& strict, ChunkEntry& entry) {
-  entry.data_key = strict.text(key_bytes_max);
-  if (!strict.ok()) return false;
-  Result<DotSet> names = DotSet::decode(reader);
-  if (!names) return false;
-  entry.names = std::move(*names);
-  entry.size = strict.number(attachment_size_max);
-  return strict.ok();
-}
-
-/// What follows the checksum.
-bool read_chunk(Reader& reader, Chunk& chunk) {
-  StrictReader strict(reader);
-  chunk.end = strict.text(key_bytes_max + 1);
-  const std::uint64_t count = strict.number(entries_max);
-  std::uint64_t left = chunk.records.size();
-  for (std::uint64_t i = 0; i < count; ++i) {
-    ChunkEntry entry;
-    if (!strict.ok() || !read_entry(reader, strict, entry)) return false;
-    if (!chunk.entries.empty() && entry.data_key <= chunk.entries.back().data_key) return false;
+/// Whether the keys ascend below the end, and the sizes add up to that of the records.
+bool is_consistent(const Chunk& chunk) {
+  std::uint64_t size = 0;
+  const std::string* previous = nullptr;
+  for (const ChunkEntry& entry : chunk.entries) {
+    if (previous != nullptr && entry.data_key <= *previous) return false;
     if (!chunk.end.empty() && entry.data_key >= chunk.end) return false;
-    if (entry.size > left) return false;
-    left -= entry.size;
-    chunk.entries.push_back(std::move(entry));
+    previous = &entry.data_key;
+    size += entry.size;
   }
-  return strict.ok() && reader.finished() && left == 0;
+  return size == chunk.records.size();
 }
 
 }  // namespace
+
+void fields(auto& io, OpenOrder& v) { io(v.arc, fixed_width(v.arc_count), fixed_width(v.epoch)); }
+void fields(auto& io, Opened& v) {
+  io(fixed_width(v.session));
+  io.require(v.session != 0);
+}
+void fields(auto& io, RoundOrder& v) { io(v.arc, fixed_width(v.session), v.full); }
+void fields(auto& io, Round& v) { io(v.full_needed); }
+void fields(auto& io, ChunkOrder& v) {
+  io(v.arc, fixed_width(v.session), at_most(v.start, key_bytes_max + 1));
+}
+void fields(auto& io, ChunkEntry& v) {
+  io(at_most(v.data_key, key_bytes_max), v.names, at_most(v.size, attachment_size_max));
+}
+/// What follows the checksum.
+void fields(auto& io, Chunk& v) {
+  io(at_most(v.end, key_bytes_max + 1), at_most(v.entries, entries_max));
+}
+void fields(auto& io, CloseOrder& v) { io(v.arc, fixed_width(v.session)); }
+
+// A clock can have a million intervals, which is too large for the meta.
+void attachment_fields(auto& io, Opened& v) { io(v.clock); }
+void attachment_fields(auto& io, RoundOrder& v) { io(v.clock); }
+void attachment_fields(auto& io, Round& v) { io(v.clock); }
 
 bool is_transfer_request(std::uint16_t kind) {
   switch (static_cast<TransferKind>(kind)) {
@@ -73,165 +69,77 @@ bool is_transfer_request(std::uint16_t kind) {
   }
 }
 
-Message encode(const OpenOrder& order) {
-  std::string meta = arc_bytes(order.arc);
-  put_fixed(meta, order.arc_count);
-  put_fixed(meta, order.epoch);
-  return message_of(TransferKind::open, std::move(meta));
+Result<ArcId> transfer_arc(const Message& request) {
+  ArcId arc;
+  const bool read = decode_fields<Syntax::extensible>(request.meta, arc);
+  if (!is_transfer_request(request.kind) || !read || arc.n == 0) return malformed(request);
+  return arc;
 }
 
-Message encode(const RoundOrder& order) {
-  std::string meta = arc_bytes(order.arc);
-  put_fixed(meta, order.session);
-  meta.push_back(order.full ? 1 : 0);
-  Message message = message_of(TransferKind::round, std::move(meta));
-  attach_clock(message, order.clock);
-  return message;
+Message encode(const OpenOrder& order) { return to_wire(TransferKind::open, order); }
+
+Result<OpenOrder> decode_open(const Message& message) {
+  return from_wire<OpenOrder>(TransferKind::open, message);
 }
 
-Message encode(const ChunkOrder& order) {
-  std::string meta = arc_bytes(order.arc);
-  put_fixed(meta, order.session);
-  put_sized(meta, order.start);
-  return message_of(TransferKind::chunk, std::move(meta));
+Message encode(const RoundOrder& order) { return to_wire(TransferKind::round, order); }
+
+Result<RoundOrder> decode_round(const Message& message) {
+  return from_wire<RoundOrder>(TransferKind::round, message);
 }
 
-Message encode(const CloseOrder& order) {
-  std::string meta = arc_bytes(order.arc);
-  put_fixed(meta, order.session);
-  return message_of(TransferKind::close, std::move(meta));
+Message encode(const ChunkOrder& order) { return to_wire(TransferKind::chunk, order); }
+
+Result<ChunkOrder> decode_chunk(const Message& message) {
+  return from_wire<ChunkOrder>(TransferKind::chunk, message);
+}
+
+Message encode(const CloseOrder& order) { return to_wire(TransferKind::close, order); }
+
+Result<CloseOrder> decode_close(const Message& message) {
+  return from_wire<CloseOrder>(TransferKind::close, message);
 }
 
 Message encode_reply(const Result<Opened>& answer) {
-  if (!answer) return message_of(TransferKind::open_reply, error_bytes(answer.error()));
-  std::string meta(1, 0);
-  put_fixed(meta, answer->session);
-  Message message = message_of(TransferKind::open_reply, std::move(meta));
-  attach_clock(message, answer->clock);
-  return message;
+  return reply_to_wire(TransferKind::open_reply, answer);
+}
+
+Result<Opened> decode_open_reply(const Message& message) {
+  return reply_from_wire<Opened>(TransferKind::open_reply, message);
 }
 
 Message encode_reply(const Result<Round>& answer) {
-  if (!answer) return message_of(TransferKind::round_reply, error_bytes(answer.error()));
-  std::string meta(1, 0);
-  meta.push_back(answer->full_needed ? 1 : 0);
-  Message message = message_of(TransferKind::round_reply, std::move(meta));
-  attach_clock(message, answer->clock);
-  return message;
+  return reply_to_wire(TransferKind::round_reply, answer);
+}
+
+Result<Round> decode_round_reply(const Message& message) {
+  return reply_from_wire<Round>(TransferKind::round_reply, message);
 }
 
 Message encode_reply(const Result<Chunk>& answer) {
-  if (!answer) return message_of(TransferKind::chunk_reply, error_bytes(answer.error()));
-  std::string body;
-  put_sized(body, answer->end);
-  put_varint(body, answer->entries.size());
-  for (const ChunkEntry& entry : answer->entries) put_entry(body, entry);
-  std::string meta(1, 0);
-  put_fixed(meta, checksum(body, answer->records));
-  Message message = message_of(TransferKind::chunk_reply, meta + body);
+  if (!answer) return make_message(TransferKind::chunk_reply, encode_status(answer.error()));
+  const std::string body = encode_fields(*answer);
+  Message message = make_message(TransferKind::chunk_reply, encode_status({}));
+  put_fixed(message.meta, checksum(body, answer->records));
+  message.meta += body;
   if (!answer->records.empty()) message.attachment.push_back(answer->records);
   return message;
 }
 
-Message encode_close_reply() { return message_of(TransferKind::close_reply, std::string(1, 0)); }
-
-Result<ArcId> transfer_arc(const Message& request) {
-  Reader reader(request.meta);
-  const ArcId arc = read_arc(reader);
-  if (!is_transfer_request(request.kind) || !reader.ok() || arc.n == 0) return malformed(request);
-  return arc;
-}
-
-Result<OpenOrder> decode_open(const Message& message) {
-  Reader reader(message.meta);
-  OpenOrder order;
-  order.arc = read_arc(reader);
-  order.arc_count = reader.fixed<std::uint32_t>();
-  order.epoch = reader.fixed<Epoch>();
-  if (!is(message, TransferKind::open) || !reader.finished()) return malformed(message);
-  return order;
-}
-
-Result<RoundOrder> decode_round(const Message& message) {
-  Reader reader(message.meta);
-  RoundOrder order;
-  order.arc = read_arc(reader);
-  order.session = reader.fixed<std::uint64_t>();
-  const auto full = reader.fixed<std::uint8_t>();
-  if (!is(message, TransferKind::round) || !reader.finished() || full > 1)
-    return malformed(message);
-  order.full = full == 1;
-  Result<DotSet> clock = attached_clock(message);
-  if (!clock) return clock.error();
-  order.clock = std::move(*clock);
-  return order;
-}
-
-Result<ChunkOrder> decode_chunk(const Message& message) {
-  Reader reader(message.meta);
-  StrictReader strict(reader);
-  ChunkOrder order;
-  order.arc = read_arc(reader);
-  order.session = reader.fixed<std::uint64_t>();
-  order.start = strict.text(key_bytes_max + 1);
-  if (!is(message, TransferKind::chunk) || !strict.ok() || !reader.finished())
-    return malformed(message);
-  return order;
-}
-
-Result<CloseOrder> decode_close(const Message& message) {
-  Reader reader(message.meta);
-  CloseOrder order;
-  order.arc = read_arc(reader);
-  order.session = reader.fixed<std::uint64_t>();
-  if (!is(message, TransferKind::close) || !reader.finished()) return malformed(message);
-  return order;
-}
-
-Result<Opened> decode_open_reply(const Message& message) {
-  if (!is(message, TransferKind::open_reply)) return malformed(message);
-  Reader reader(message.meta);
-  StrictReader strict(reader);
-  if (const Status answered = read_error(message, reader, strict); !answered)
-    return answered.error();
-  Opened opened;
-  opened.session = reader.fixed<std::uint64_t>();
-  if (!reader.finished() || opened.session == 0) return malformed(message);
-  Result<DotSet> clock = attached_clock(message);
-  if (!clock) return clock.error();
-  opened.clock = std::move(*clock);
-  return opened;
-}
-
-Result<Round> decode_round_reply(const Message& message) {
-  if (!is(message, TransferKind::round_reply)) return malformed(message);
-  Reader reader(message.meta);
-  StrictReader strict(reader);
-  if (const Status answered = read_error(message, reader, strict); !answered)
-    return answered.error();
-  const auto full_needed = reader.fixed<std::uint8_t>();
-  if (!reader.finished() || full_needed > 1) return malformed(message);
-  Round round;
-  round.full_needed = full_needed == 1;
-  Result<DotSet> clock = attached_clock(message);
-  if (!clock) return clock.error();
-  round.clock = std::move(*clock);
-  return round;
-}
-
 Result<Chunk> decode_chunk_reply(const Message& message) {
-  if (!is(message, TransferKind::chunk_reply)) return malformed(message);
-  Reader reader(message.meta);
-  StrictReader strict(reader);
-  if (const Status answered = read_error(message, reader, strict); !answered)
-    return answered.error();
+  const auto body = reply_body(static_cast<std::uint16_t>(TransferKind::chunk_reply), message);
+  if (!body) return body.error();
   Chunk chunk;
   chunk.records = attachment_of(message);
+  Reader reader(*body);
   const auto expected = reader.fixed<std::uint64_t>();
   if (!reader.ok() || expected != checksum(reader.rest(), chunk.records))
     return Error{ErrorCode::corruption, "a chunk does not match its checksum"};
-  if (!read_chunk(reader, chunk)) return malformed(message);
+  if (!decode_fields<Syntax::canonical>(reader.rest(), chunk) || !is_consistent(chunk))
+    return malformed(message);
   return chunk;
 }
+
+Message encode_close_reply() { return make_message(TransferKind::close_reply, encode_status({})); }
 
 }  // namespace ouro::kv

@@ -9,24 +9,13 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class TransferKind : std::uint16_t {
-  open = 20,
-  open_reply = 21,
-  round = 22,
-  round_reply = 23,
-  chunk = 24,
-  chunk_reply = 25,
-  close = 26,
-  close_reply = 27,
-};
 
 /// Is a message of this kind a request for TransferSource?
 bool is_transfer_request(std::uint16_t kind);

@@ -10,23 +10,13 @@
 #include "kv/request.hpp"
 #include "kv/wire/message_view.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
 
 namespace ouro::kv {
-
-/// Message::kind. For ever.
-enum class MessageKind : std::uint16_t {
-  write = 1,
-  write_reply = 2,
-  apply = 3,
-  apply_reply = 4,
-  fetch = 5,
-  fetch_reply = 6,
-  refused = 7,  ///< The request was not understood; meta is empty.
-};
 
 /// A client's write on its way to its coordinator.
 struct WriteOrder {

@@ -1,6 +1,5 @@
 #include "kv/wire/wire_parts.hpp"
 
-#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -8,7 +7,6 @@ namespace ouro::kv::wire_parts {
 namespace {
 
 constexpr std::size_t detail_size_max = 4 * 1024;
-constexpr std::uint64_t any = std::numeric_limits<std::uint64_t>::max();
 constexpr auto last_error_code = static_cast<std::uint64_t>(ErrorCode::not_leader);
 
 }  // namespace
@@ -23,52 +21,27 @@ SharedBytes attachment_of(const Message& message) {
   return message.attachment.empty() ? SharedBytes() : message.attachment.front();
 }
 
-void attach_clock(Message& message, const DotSet& clock) {
-  std::string bytes;
-  clock.encode(bytes);
-  message.attachment.emplace_back(std::move(bytes));
+std::string encode_status(const Status& status) {
+  if (status) return encode_fields(0);
+  return encode_fields(status.error().code, status.error().message.substr(0, detail_size_max));
 }
 
-Result<DotSet> attached_clock(const Message& message) {
-  const SharedBytes bytes = attachment_of(message);
-  Reader reader(bytes.view());
-  Result<DotSet> clock = DotSet::decode(reader);
-  if (!clock || !reader.finished()) return malformed(message);
-  return clock;
-}
-
-bool read_dots(Reader& reader, DotSet& dots) {
-  Result<DotSet> read = DotSet::decode(reader);
-  if (read) dots = std::move(*read);
-  return read.has_value();
-}
-
-void put_arc(std::string& meta, ArcId arc) {
-  meta.push_back(static_cast<char>(arc_kind(arc)));
-  put_fixed(meta, arc_number(arc));
-}
-
-ArcId read_arc(Reader& reader) {
-  const auto kind = reader.fixed<std::uint8_t>();
-  return arc_id(kind, reader.fixed<std::uint32_t>()).value_or(ArcId());
-}
-
-std::string error_bytes(const Error& error) {
-  std::string meta;
-  put_varint(meta, static_cast<std::uint64_t>(error.code));
-  put_sized(meta, std::string_view(error.message).substr(0, detail_size_max));
-  return meta;
-}
-
-Status read_error(const Message& message, Reader& reader, StrictReader& strict) {
-  const std::uint64_t code = strict.number(any);
-  if (!strict.ok()) return malformed(message);
+Status read_status(FieldDecoder<Syntax::canonical>& io) {
+  std::uint64_t code = 0;
+  io(code);
   if (code == 0) return {};
-  std::string detail(strict.text(detail_size_max));
-  if (!strict.ok() || !reader.finished()) return malformed(message);
   // A code of a later version still means that it failed.
-  return Error{code <= last_error_code ? static_cast<ErrorCode>(code) : ErrorCode::io,
-               std::move(detail)};
+  Error error{code <= last_error_code ? static_cast<ErrorCode>(code) : ErrorCode::io, {}};
+  io(at_most(error.message, detail_size_max));
+  return error;
+}
+
+Result<std::string_view> reply_body(std::uint16_t kind, const Message& message) {
+  FieldDecoder<Syntax::canonical> io(message.meta);
+  const Status status = read_status(io);
+  if (message.kind != kind || !(status ? io.ok() : io.done())) return malformed(message);
+  if (!status) return status.error();
+  return io.bytes().rest();
 }
 
 }  // namespace ouro::kv::wire_parts

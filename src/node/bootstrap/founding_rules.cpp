@@ -184,19 +184,11 @@ std::size_t founder_count(const NodeConfig& config) {
 std::uint64_t hash_founding_settings(const NodeConfig& config) {
   cluster::Settings settings = config.founding.value_or(cluster::Settings());
   std::ranges::sort(settings.nodes, {}, &cluster::Node::id);
-  std::string bytes;
-  cluster::FieldWriter writer(bytes);
-  writer.number(founder_count(config));
-  writer.fixed64(settings.cluster);
-  writer.fixed64(settings.hash_seed);
-  writer.number(settings.arcs);
-  cluster::properties_fields(writer, settings.defaults);
-  for (const cluster::Node& node : settings.nodes) {
-    writer.number(node.id);
-    put_sized(bytes, node.name);
-    put_sized(bytes, node.zone);
-    writer.number(node.weight);
-  }
+  std::string bytes =
+      encode_fields(founder_count(config), fixed_width(settings.cluster),
+                    fixed_width(settings.hash_seed), settings.arcs, settings.defaults);
+  for (const cluster::Node& node : settings.nodes)
+    bytes += encode_fields(node.id, node.name, node.zone, node.weight);
   return hash64(bytes);
 }
 

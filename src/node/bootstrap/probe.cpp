@@ -9,56 +9,26 @@
 #include <utility>
 
 namespace ouro::node {
+
+void fields(auto& io, Seed& v) { io(at_most(v.host, cluster::StateLimits::host_bytes), v.port); }
+void fields(auto& io, NodeDescription& v) {
+  io(at_most(v.phase, NodePhase::registered), fixed_width(v.cluster), fixed_width(v.founding),
+     v.node, at_most(v.name, cluster::StateLimits::name_bytes), v.seat, v.registration, v.uptime_ms,
+     fixed_width(v.settings_hash), v.requires_all);
+}
+void fields(auto& io, MemberRecord& v) {
+  io(v.node, at_most(v.fate, MemberFate::removed), v.has_directory, v.same_directory,
+     fixed_width(v.run), v.boot, v.address);
+}
+void fields(auto& io, PeerReport& v) {
+  const auto address = [&io](auto& peer) {
+    io(peer.node, at_most(peer.host, cluster::StateLimits::host_bytes), peer.port);
+  };
+  io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
+     sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
+}
+
 namespace {
-
-using cluster::StateLimits;
-
-template <class Io, class Value>
-void description_fields(Io& io, Value& node) {
-  io.number(node.phase, static_cast<std::uint64_t>(NodePhase::registered));
-  io.fixed64(node.cluster);
-  io.fixed64(node.founding);
-  io.number(node.node);
-  io.text(node.name, StateLimits::name_bytes);
-  cluster::seat_fields(io, node.seat);
-  io.fixed64(node.registration.instance);
-  io.fixed64(node.registration.run);
-  io.number(node.registration.boot);
-  io.text(node.registration.host, StateLimits::host_bytes);
-  io.number(node.registration.http_port);
-  io.number(node.registration.peer_port);
-  cluster::features_fields(io, node.registration.features);
-  io.number(node.uptime_ms);
-  io.fixed64(node.settings_hash);
-  io.number(node.requires_all, 1);
-}
-
-template <class Io, class Value>
-void report_fields(Io& io, Value& report) {
-  description_fields(io, report.peer);
-  io.fixed64(report.hash_seed);
-  io.number(report.epoch);
-  io.number(report.unused, 1);
-  io.optional(report.record, [&io](auto& record) {
-    io.number(record.node);
-    io.number(record.fate, static_cast<std::uint64_t>(MemberFate::removed));
-    io.number(record.has_directory, 1);
-    io.number(record.same_directory, 1);
-    io.fixed64(record.run);
-    io.number(record.boot);
-    io.text(record.address.host, StateLimits::host_bytes);
-    io.number(record.address.port);
-  });
-  io.sequence(report.members, StateLimits::members, [&io](auto& member) {
-    io.number(member.node);
-    io.text(member.host, StateLimits::host_bytes);
-    io.number(member.port);
-  });
-  io.optional(report.other_run, [&io](auto& address) {
-    io.text(address.host, StateLimits::host_bytes);
-    io.number(address.port);
-  });
-}
 
 // Addresses end up in log lines and are dialled.
 bool has_valid_address(const NodeDescription& node) {
@@ -102,10 +72,6 @@ std::optional<MemberRecord> record_of(const cluster::State& state, const NodeDes
 
 }  // namespace
 
-bool has_kind(const Message& message, BootstrapMessage kind) {
-  return message.kind == static_cast<std::uint16_t>(kind);
-}
-
 PeerReport make_report(NodeDescription self, const cluster::State* state,
                        const NodeDescription& sender) {
   PeerReport report;
@@ -146,36 +112,25 @@ PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescript
 }
 
 Message encode_probe(const NodeDescription& sender) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(BootstrapMessage::probe);
-  cluster::FieldWriter writer(message.meta);
-  description_fields(writer, sender);
-  return message;
+  return make_message(BootstrapMessage::probe, encode_fields(sender));
 }
 
 Message encode_report(const PeerReport& report) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(BootstrapMessage::report);
-  cluster::FieldWriter writer(message.meta);
-  report_fields(writer, report);
-  return message;
+  return make_message(BootstrapMessage::report, encode_fields(report));
 }
 
 Result<NodeDescription> decode_probe(const Message& message) {
   NodeDescription sender;
-  cluster::FieldReader reader(message.meta);
-  description_fields(reader, sender);
-  if (!has_kind(message, BootstrapMessage::probe) || !reader.ok() || !has_valid_address(sender))
+  if (!has_kind(message, BootstrapMessage::probe) ||
+      !decode_fields<Syntax::extensible>(message.meta, sender) || !has_valid_address(sender))
     return Error{ErrorCode::corruption, "malformed probe"};
   return sender;
 }
 
 Result<PeerReport> decode_report(const Message& message) {
   PeerReport report;
-  cluster::FieldReader reader(message.meta);
-  report_fields(reader, report);
-  if (!has_kind(message, BootstrapMessage::report) || !reader.ok() ||
-      !has_valid_address(report.peer))
+  if (!has_kind(message, BootstrapMessage::report) ||
+      !decode_fields<Syntax::extensible>(message.meta, report) || !has_valid_address(report.peer))
     return Error{ErrorCode::corruption, "malformed response to a probe"};
   return report;
 }

@@ -7,6 +7,7 @@
 #include "cluster/state/state.hpp"
 #include "node/node.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/peers.hpp"
 
 #include <cstdint>
@@ -19,16 +20,6 @@ struct Welcome;
 }
 
 namespace ouro::node {
-
-/// Values of Message::kind. They are part of the wire format.
-enum class BootstrapMessage : std::uint16_t {
-  probe = 170,  ///< Answered by a report.
-  report = 171,
-  ballot = 172,  ///< Either phase of the founding protocol. Answered by a vote.
-  vote = 173,
-};
-
-bool has_kind(const Message& message, BootstrapMessage kind);
 
 /// How far a process is in its start. Ordered.
 enum class NodePhase : std::uint8_t {

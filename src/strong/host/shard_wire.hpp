@@ -3,6 +3,7 @@
 
 #include "raft/packet.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 #include "strong/host/shard_format.hpp"
 
 #include <cstdint>
@@ -11,15 +12,6 @@
 
 namespace ouro::strong {
 
-/// Values of Message::kind. Every request is answered by a `reply`.
-enum class ShardMessage : std::uint16_t {
-  packets = 220,  ///< Raft packets of any shards.
-  call = 221,     ///< A request for a shard's machine.
-  chunk = 222,    ///< A part of a snapshot stream.
-  survey = 223,   ///< Asks about a node's replicas of one bucket.
-  barrier = 224,  ///< Waits until a node has applied an epoch.
-  reply = 225,
-};
 constexpr bool is_shard_message(std::uint16_t kind) { return kind >= 220 && kind <= 229; }
 /// Whether a request is parked. Every call to a machine waits for something that other messages
 /// bring about: a commit, a ReadIndex, the end of a hold, a change or a lock. The shard bounds

@@ -1,6 +1,6 @@
 #include "strong/model/encoding.hpp"
 
-#include "strong/model/codec.hpp"
+#include "base/fields.hpp"
 #include "strong/model/fields.hpp"
 
 #include <utility>
@@ -13,8 +13,8 @@ constexpr std::string_view extended_row_mark("\x80\x00", 2);
 
 /// Uses format 1 if that can represent the value, so that release 0.2.0 can read it.
 template <class T>
-std::string encode_fields(const T& value, std::string_view basic_mark,
-                          std::string_view extended_mark, std::string out) {
+std::string encode_lowest_format(const T& value, std::string_view basic_mark,
+                                 std::string_view extended_mark, std::string out) {
   FieldEncoder basic(out.assign(basic_mark), false);
   basic(value);
   if (!basic.complete()) FieldEncoder(out.assign(extended_mark), true)(value);
@@ -25,18 +25,18 @@ template <class T>
 SharedBytes encode_versioned(const T& message) {
   std::string buffer;
   buffer.reserve(256);
-  return SharedBytes(encode_fields(message, "\1", "\2", std::move(buffer)));
+  return SharedBytes(encode_lowest_format(message, "\1", "\2", std::move(buffer)));
 }
 
 template <class T>
 std::optional<T> decode_versioned(const SharedBytes& bytes) {
-  FieldDecoder decoder(bytes);
+  FieldDecoder<> decoder(bytes);
   std::uint64_t version = 0;
   decoder(version);
   if (version == 2) decoder.extend();
   std::optional<T> message(std::in_place);
   decoder(*message);
-  if (version < 1 || version > 2 || !decoder.finished()) message.reset();
+  if (version < 1 || version > 2 || !decoder.done()) message.reset();
   return message;
 }
 
@@ -58,7 +58,7 @@ Failure failure_of_call(const Error& error) {
 
 template <class T>
 std::string to_bytes(const T& value) {
-  return encode_fields(value, "", extended_row_mark, {});
+  return encode_lowest_format(value, "", extended_row_mark, {});
 }
 
 template <class T>
@@ -66,11 +66,11 @@ std::optional<T> from_bytes(const SharedBytes& bytes) {
   const bool extended = bytes.view().starts_with(extended_row_mark);
   SharedBytes rest;
   if (extended) rest = bytes.part(extended_row_mark.size());
-  FieldDecoder decoder(extended ? rest : bytes);
+  FieldDecoder<> decoder(extended ? rest : bytes);
   if (extended) decoder.extend();
   std::optional<T> value(std::in_place);
   decoder(*value);
-  if (!decoder.finished()) value.reset();
+  if (!decoder.done()) value.reset();
   return value;
 }
 

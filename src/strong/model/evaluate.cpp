@@ -2,10 +2,10 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -17,10 +17,7 @@ namespace {
 /// An absent key counts as 0.
 Outcome<std::int64_t> number_in(const KeyRow& row) {
   if (row.etag == 0) return 0;
-  const std::string_view text = row.value;
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size()) return number;
+  if (const auto number = parse_integer<std::int64_t>(row.value)) return *number;
   return Failure{FailureCode::not_a_number, "the stored value is not a decimal 64-bit integer"};
 }
 

@@ -1,6 +1,6 @@
 #include "api/monitoring/documents/documents_wire.hpp"
 
-#include "base/coding.hpp"
+#include "base/fields.hpp"
 
 #include <utility>
 
@@ -12,61 +12,42 @@ constexpr std::uint64_t parameters_max = 100;
 
 Error damaged() { return {ErrorCode::corruption, "malformed document request"}; }
 
-Message message_of(DocumentKind kind) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(kind);
-  message.meta += static_cast<char>(format);
-  return message;
-}
-
 }  // namespace
 
+void fields(auto& io, DocumentRequest& v) {
+  const auto parameter = [&io](auto& pair) { io(pair.first, pair.second); };
+  io(format_byte(format), v.name, sequence_of(v.parameters, parameters_max, parameter));
+}
+/// The text is the attachment.
+void fields(auto& io, NodeDocument& v) { io(format_byte(format), fixed_width(v.as_of), v.error); }
+
 Message encode_document_request(const DocumentRequest& request) {
-  Message message = message_of(DocumentKind::ask);
-  put_sized(message.meta, request.name);
-  put_varint(message.meta, request.parameters.size());
-  for (const auto& [name, value] : request.parameters) {
-    put_sized(message.meta, name);
-    put_sized(message.meta, value);
-  }
-  return message;
+  return make_message(DocumentKind::ask, encode_fields(request));
 }
 
 Result<DocumentRequest> decode_document_request(const Message& message) {
-  Reader reader(message.meta);
-  if (reader.fixed<std::uint8_t>() != format) return damaged();
-  DocumentRequest request{std::string(reader.sized())};
-  const std::uint64_t count = reader.varint_up_to(parameters_max);
-  for (std::uint64_t i = 0; i < count && reader.ok(); ++i) {
-    std::string name(reader.sized());
-    request.parameters.emplace_back(std::move(name), reader.sized());
-  }
-  if (!reader.ok()) return damaged();
+  DocumentRequest request;
+  if (!decode_fields<Syntax::extensible>(message.meta, request)) return damaged();
   return request;
 }
 
 Message encode_document(const Result<std::string>& text, WallTime as_of) {
-  Message message = message_of(DocumentKind::answer);
-  put_fixed(message.meta, as_of);
-  if (!text) {
-    put_sized(message.meta, text.error().message);
-  } else if (text->size() > document_size_max) {
-    put_sized(message.meta, "its response is too large: request less data");
-  } else {
-    put_sized(message.meta, "");
+  NodeDocument document{{}, as_of, {}, {}, {}};
+  Message message = make_message(DocumentKind::answer);
+  if (!text)
+    document.error = text.error().message;
+  else if (text->size() > document_size_max)
+    document.error = "its response is too large: request less data";
+  else
     message.attachment.emplace_back(*text);
-  }
+  message.meta = encode_fields(document);
   return message;
 }
 
 NodeDocument decode_document(std::string node, const Message& message) {
   NodeDocument document{std::move(node), 0, {}, {}, {}};
-  Reader reader(message.meta);
-  const bool understood = message.kind == static_cast<std::uint16_t>(DocumentKind::answer) &&
-                          reader.fixed<std::uint8_t>() == format;
-  document.as_of = reader.fixed<WallTime>();
-  document.error = std::string(reader.sized());
-  if (!understood || !reader.ok()) {
+  if (!has_kind(message, DocumentKind::answer) ||
+      !decode_fields<Syntax::extensible>(message.meta, document)) {
     document.error = "it did not recognize the request and may run another version";
   } else if (document.error.empty() && !message.attachment.empty()) {
     document.text = std::string(message.attachment.front().view());

@@ -6,17 +6,13 @@
 #include "api/monitoring/documents/document.hpp"
 #include "base/result.hpp"
 #include "runtime/message.hpp"
+#include "runtime/message_kinds.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 namespace ouro::api {
-
-/// Message::kind. For ever.
-enum class DocumentKind : std::uint16_t { ask = 80, answer = 81 };
-constexpr std::uint16_t document_kind_min = 80;
-constexpr std::uint16_t document_kind_max = 89;
 
 /// A node's own document is at most so long, whoever asks.
 constexpr std::size_t document_size_max = std::size_t{4} << 20;

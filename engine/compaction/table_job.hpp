@@ -68,7 +68,6 @@ class TableJob {
   Result<bool> step(std::size_t input_bytes);
 
   std::uint64_t entries_read() const noexcept { return read_; }
-  std::uint64_t entries_dropped() const noexcept { return dropped_; }
   std::uint64_t bytes_written() const noexcept { return bytes_written_; }
   /// After the last step: the files, in key order. They are the caller's now.
   std::vector<FileMeta> take_files();

@@ -1,178 +1,160 @@
+// Db::open(): checks the options and the directory, and hands both to DbImpl.
 #include "engine/db.hpp"
 
+#include "base/coding.hpp"
+#include "base/hash.hpp"
+#include "engine/common/file_names.hpp"
 #include "engine/db/db_impl.hpp"
+#include "engine/wal/wal_batch.hpp"
 
 #include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
 
 namespace ouro::engine {
 namespace {
 
-constexpr unsigned pressure_full = 1000;
-constexpr std::size_t least_cache_share = 8;
-/// What may wait for the log. A large value must not keep out all others.
-constexpr std::size_t queue_share = 8;
+constexpr std::size_t tables_max = 16;
+constexpr std::size_t memtable_bytes_min = 4096;
+constexpr std::size_t table_name_max = 32;
 
-unsigned share(std::size_t part, std::size_t whole) {
-  return static_cast<unsigned>(part * pressure_full / std::max<std::size_t>(whole, 1));
+Error refusal(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
+
+Status check_options(const Options& options) {
+  if (options.directory.empty()) return refusal("engine options: no directory");
+  if (options.tables.empty() || options.tables.size() > tables_max)
+    return refusal("engine options: " + std::to_string(options.tables.size()) +
+                   " tables; the allowed range is 1 to " + std::to_string(tables_max));
+  std::set<std::string> names;
+  for (const TableSpec& table : options.tables) {
+    if (table.name.empty() || table.name.size() > table_name_max)
+      return refusal("engine options: the table name \"" + table.name +
+                     "\" must have 1 to 32 bytes");
+    if (!names.insert(table.name).second)
+      return refusal("engine options: two tables are called \"" + table.name + "\"");
+  }
+  if (options.memtable_bytes == 0 || options.memtables_max == 0 || options.block_bytes == 0 ||
+      options.wal_segment_bytes == 0 || options.commit_group_bytes == 0 ||
+      options.table_file_bytes == 0 || options.level0_runs_max == 0 || options.level_ratio == 0 ||
+      options.merge_width < 2)
+    return refusal("engine options: sizes and limits must be above zero, merge_width above one");
+  if (options.commit_group_bytes > batch_size_max)
+    return refusal("engine options: commit_group_bytes may be at most " +
+                   std::to_string(batch_size_max));
+  if (options.level0_runs_stop <= options.level0_runs_max)
+    return refusal("engine options: level0_runs_stop must be above level0_runs_max");
+  return {};
+}
+
+// Creates the directory so that its name and those of its new parents survive a crash.
+Status create_durably(FileSystem& files, const std::string& directory) {
+  std::vector<std::string> missing;
+  std::string path = directory;
+  while (!files.exists(path) && path != "." && path != "/") {
+    missing.push_back(path);
+    path = directory_of(path);
+  }
+  if (Status created = files.create_directory(directory); !created) return created;
+  for (const std::string& name : missing)
+    if (Status synced = files.sync_directory(directory_of(name)); !synced) return synced;
+  return {};
+}
+
+// Brings the options into the order of the tables on disk; new tables come behind.
+Result<OpenedTables> match_tables(const Options& options, const std::vector<TableSpec>& on_disk) {
+  OpenedTables opened;
+  opened.options = options;
+  opened.options.memtable_bytes =
+      std::min(options.memtable_bytes, std::max(options.memory_bytes / 8, memtable_bytes_min));
+  opened.options.tables = on_disk;
+  opened.disk_ids.resize(options.tables.size());
+  std::size_t matched = 0;
+  for (std::size_t i = 0; i < options.tables.size(); ++i) {
+    const TableSpec& wanted = options.tables[i];
+    const auto found = std::find_if(on_disk.begin(), on_disk.end(), [&](const TableSpec& table) {
+      return table.name == wanted.name;
+    });
+    if (found == on_disk.end()) {
+      opened.disk_ids[i] = static_cast<TableId>(opened.options.tables.size());
+      opened.options.tables.push_back(wanted);
+      continue;
+    }
+    if (found->token_order != wanted.token_order)
+      return refusal("the table \"" + wanted.name + "\" in " + options.directory +
+                     " was created with another token_order");
+    opened.disk_ids[i] = static_cast<TableId>(found - on_disk.begin());
+    opened.options.tables[opened.disk_ids[i]] = wanted;  // with its hooks
+    ++matched;
+  }
+  if (matched == on_disk.size()) return opened;
+  std::string missing;
+  for (const TableSpec& table : on_disk)
+    if (std::none_of(options.tables.begin(), options.tables.end(),
+                     [&](const TableSpec& wanted) { return wanted.name == table.name; }))
+      missing += " \"" + table.name + "\"";
+  return refusal(options.directory + " has tables that are missing from the options:" + missing);
+}
+
+// Without CURRENT only the remains of an unfinished creation may be there: they hold no data.
+Status check_is_new(FileSystem& files, const std::string& directory,
+                    const std::vector<std::string>& present) {
+  for (const std::string& name : present) {
+    const auto file = parse_file_name(name);
+    if (!file) continue;
+    bool holds_data = file->kind == FileKind::table;
+    if (file->kind == FileKind::log) {
+      const auto size = files.file_size(directory + "/" + name);
+      if (!size) return size.error();
+      holds_data = *size > log_header_size;
+    }
+    if (holds_data)
+      return Error{ErrorCode::corruption, current_path(directory) + ": missing, although " + name +
+                                              " exists; restore it or empty the directory"};
+  }
+  return {};
+}
+
+DbIdentity new_identity(const Options& options) {
+  std::string bytes;
+  put_fixed(bytes, hash64(options.directory, options.identity));
+  put_fixed(bytes, options.identity);
+  DbIdentity identity{};
+  bytes.copy(identity.data(), identity.size());
+  return identity;
 }
 
 }  // namespace
+
+Result<std::unique_ptr<Db>> Db::open(Options options, FileSystem& files, Lanes lanes) {
+  if (Status valid = check_options(options); !valid) return valid.error();
+  if (lanes.compaction.empty()) return refusal("engine: no worker queue for compaction");
+  const std::string& directory = options.directory;
+  if (Status created = create_durably(files, directory); !created) return created.error();
+  if (Status safe = files.check_private(directory); !safe) return safe.error();
+  auto lock = files.lock(lock_path(directory));
+  if (!lock) return lock.error();
+  const auto present = files.list(directory);
+  if (!present) return present.error();
+  auto loaded = load_manifest(files, directory);
+  if (!loaded) return loaded.error();
+  if (loaded->number == 0) {
+    if (Status fresh = check_is_new(files, directory, *present); !fresh) return fresh.error();
+    loaded->state.identity = new_identity(options);
+  }
+  auto tables = match_tables(options, loaded->state.tables);
+  if (!tables) return tables.error();
+  tables->identity = loaded->state.identity;
+  auto db = std::make_unique<DbImpl>(std::move(*tables), files, std::move(lanes), std::move(*lock));
+  if (Status started = db->start(std::move(*loaded), *present); !started) return started.error();
+  return std::unique_ptr<Db>(std::move(db));
+}
 
 Result<std::optional<SharedBytes>> Db::get(TableId table, std::string_view key,
                                            ReadOptions options) {
   Lookup lookup{table, key, std::nullopt};
   if (Status status = get(std::span(&lookup, 1), options); !status) return status.error();
   return std::move(lookup.value);
-}
-
-DbImpl::DbImpl(OpenedTables tables, FileSystem& files, Lanes lanes, std::unique_ptr<FileLock> lock)
-    : options_(std::move(tables.options)),
-      disk_ids_(std::move(tables.disk_ids)),
-      files_(files),
-      lanes_(std::move(lanes)),
-      lock_(std::move(lock)),
-      store_(options_, files, 0),
-      pages_(std::make_shared<PagePool>(options_.memtable_bytes,
-                                        [this] { post(lanes_.flush, &DbImpl::fill_pages_job); })),
-      state_([this] { post(lanes_.flush, &DbImpl::free_states_job); }),
-      queue_(std::max(16 * options_.commit_group_bytes, options_.memory_bytes / queue_share)),
-      packer_(options_.compress ? std::make_unique<FramePacker>() : nullptr),
-      compaction_scheduled_(lanes_.compaction.size()) {}
-
-DbImpl::~DbImpl() {
-  lifeline_->close();
-  // Files that are given up from here on are removed at once: no lane will do it any more.
-  closing_.store(true);
-  close_log();
-  compaction_.reset();
-  state_.clear();
-}
-
-void DbImpl::update_state(UniqueFunction<void(ReadState&)> change) {
-  state_.update([&](ReadState& next) {
-    change(next);
-    std::size_t runs = 0;
-    for (std::size_t table = 0; table < next.version->table_count(); ++table)
-      runs = std::max(runs, next.version->level(static_cast<TableId>(table), 0).files.size());
-    level0_runs_.store(runs, std::memory_order_relaxed);
-    std::uint64_t largest = 0;
-    for (const TableFile& file : next.version->files())
-      largest = std::max(largest, file->meta().size);
-    largest_file_.store(largest, std::memory_order_relaxed);
-    share_memory(next);
-    waiting_memtables_.store(next.waiting.size(), std::memory_order_relaxed);
-  });
-}
-
-// The cache has what memtables, indexes and filters leave.
-void DbImpl::share_memory(const ReadState& next) {
-  std::size_t taken = options_.memtable_bytes + pages_->bytes_max() + next.version->memory();
-  for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
-  taken += lent_memory_.load();
-  const std::size_t budget = options_.memory_bytes;
-  store_.cache.set_capacity(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
-}
-
-void DbImpl::lend_memory(std::size_t bytes) {
-  lent_memory_.store(bytes);
-  update_state([](ReadState&) {});
-}
-
-std::shared_ptr<Memtable> DbImpl::new_memtable() const {
-  return std::make_shared<Memtable>(options_.tables, options_.memtable_bytes, pages_);
-}
-
-void DbImpl::free_states_job() { state_.free_disposed(); }
-
-Error DbImpl::closed() const {
-  const std::lock_guard lock(failure_mutex_);
-  if (!failed_.load())
-    return {failure_.code, "writes to " + options_.directory +
-                               " are suspended: " + failure_.message +
-                               "; they resume automatically when the cause is fixed"};
-  return {ErrorCode::closed, "the database in " + options_.directory +
-                                 " no longer accepts writes: " + to_string(failure_) +
-                                 "; fix the cause and reopen it"};
-}
-
-Error DbImpl::fail(const Error& error) {
-  const std::lock_guard lock(failure_mutex_);
-  if (!failed_.load()) {
-    const bool suspended = blocked();
-    failure_ = error;
-    failed_.store(true);
-    if (suspended) schedule_commit();  // fails the commits that were waiting
-  }
-  return error;
-}
-
-void DbImpl::post(Lane& lane, void (DbImpl::*job)()) {
-  lane.post([this, lifeline = lifeline_, job] {
-    if (!lifeline->enter()) return;
-    (this->*job)();
-    lifeline->leave();
-  });
-}
-
-void DbImpl::discard(const std::string& path) {
-  // What cannot be removed is removed by the next open.
-  if (closing_.load()) {
-    static_cast<void>(files_.remove(path));
-    return;
-  }
-  // Removing a large file takes long, and a reader may be the last one to let go of it.
-  lanes_.flush.post([this, lifeline = lifeline_, path] {
-    if (!lifeline->enter()) return;
-    static_cast<void>(files_.remove(path));
-    lifeline->leave();
-  });
-}
-
-std::shared_ptr<const Snapshot> DbImpl::snapshot() { return snapshots_->take(visible_); }
-
-Pressure DbImpl::pressure() const {
-  if (blocked()) return {pressure_full, closed().message};
-  if (disk_full_.load(std::memory_order_relaxed)) return {pressure_full, "disk space"};
-  const unsigned memtables =
-      share(waiting_memtables_.load(std::memory_order_relaxed), options_.memtables_max);
-  const unsigned level0 =
-      share(level0_runs_.load(std::memory_order_relaxed), options_.level0_runs_stop);
-  Pressure pressure{std::max(memtables, level0), memtables >= level0 ? "memtables" : "level 0"};
-  if (pressure.permille == 0) pressure.reason.clear();
-  const std::lock_guard lock(failure_mutex_);
-  if (!background_error_.empty()) pressure.reason += " (" + background_error_ + ")";
-  return pressure;
-}
-
-Stats DbImpl::stats() const {
-  const auto present = state();
-  Stats stats;
-  stats.last_sequence = visible_.load(std::memory_order_acquire);
-  stats.memtable_bytes = present->active->memtable->bytes();
-  for (const auto& generation : present->waiting)
-    stats.memtable_bytes += generation->memtable->bytes();
-  stats.files_per_level.resize(level_count);
-  for (const TableFile& file : present->version->files()) {
-    ++stats.table_files;
-    stats.table_bytes += file->meta().size;
-    ++stats.files_per_level[file->meta().level];
-  }
-  stats.commits = commits_.value();
-  stats.commit_groups = commit_groups_.value();
-  stats.log_syncs = log_syncs_.value();
-  stats.log_bytes = log_bytes_.value();
-  stats.flushes = flushes_.value();
-  stats.compactions = compactions_.value();
-  stats.compaction_bytes_read = compaction_bytes_read_.value();
-  stats.compaction_bytes_written = compaction_bytes_written_.value();
-  stats.scrubbed_bytes = scrubbed_bytes_.value();
-  stats.scrub_rounds = scrub_rounds_.value();
-  stats.scrub_damage = scrub_damage_.value();
-  stats.cache_hits = store_.cache_hits.value();
-  stats.cache_misses = store_.cache_misses.value();
-  stats.filter_skips = store_.filter_skips.value();
-  return stats;
 }
 
 }  // namespace ouro::engine

@@ -55,6 +55,14 @@ Status LogReader::check_tail() const {
   return {};
 }
 
+void LogReader::verify(std::uint64_t end, VerifyReport& report) {
+  while (end_ < end && next()) ++report.blocks;
+  if (end_ != end)
+    report.damage.push_back(path_ + " at " + std::to_string(end_) +
+                            ": no valid frame, though the log was written up to " +
+                            std::to_string(end));
+}
+
 std::optional<FoundFrame> find_proof(std::string_view log_bytes, std::uint64_t end,
                                      const LogHeader& log) {
   auto later = find_frame(log_bytes, end, log);

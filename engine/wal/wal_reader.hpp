@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/file_system.hpp"
+#include "engine/db.hpp"
 #include "engine/wal/log_frame.hpp"
 
 #include <cstdint>
@@ -34,6 +35,10 @@ class LogReader {
   /// After next() returned nothing: success if what follows is a torn tail, Error corruption if a
   /// later frame proves that what should stand at end() had been durable.
   Status check_tail() const;
+
+  /// Reads and counts the frames up to `end`, and reports damage unless the log is whole up to
+  /// there.
+  void verify(std::uint64_t end, VerifyReport& report);
 
  private:
   LogReader(std::string path, std::string bytes, const LogHeader& header)

@@ -1,6 +1,6 @@
-// Replacing a damaged table file with its readable entries while the database is open.
+#include "engine/db/quarantine.hpp"
+
 #include "engine/compaction/flush.hpp"
-#include "engine/db/db_impl.hpp"
 #include "engine/table/readable_entries.hpp"
 
 #include <limits>
@@ -40,9 +40,21 @@ Status link_into_quarantine(FileSystem& files, const std::string& path) {
   return files.sync_directory(directory);
 }
 
-/// Keeps the level and all versions, so the invariants of the level still hold.
-Result<VersionEdit> copy_readable(const TableStore& store, const TableFile& file,
-                                  const Damage& damage) {
+}  // namespace
+
+Result<std::optional<Range>> find_lost_range(const TableFile& file) {
+  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
+  ReadableEntries entries(file);
+  for (entries.seek_to_first(); entries.valid();) entries.next();
+  if (Status read = entries.status(); !read) return read.error();
+  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
+  return entries.lost();
+}
+
+// The copy keeps the level and all versions, so the invariants of the level still hold.
+Result<VersionEdit> edit_for_quarantine(const TableStore& store, const TableFile& file,
+                                        const Damage& damage) {
+  if (Status kept = link_into_quarantine(store.files, file->path()); !kept) return kept.error();
   ReadableEntries entries(file);
   TableJob::Plan plan;
   plan.table = file->meta().table;
@@ -55,37 +67,6 @@ Result<VersionEdit> copy_readable(const TableStore& store, const TableFile& file
     return Error{ErrorCode::corruption, file->path() + ": more blocks have become unreadable"};
   if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
   return VersionEdit{job.take_files(), {file->meta().number}};
-}
-
-}  // namespace
-
-Result<Damage> DbImpl::assess(std::uint64_t number) {
-  const TableFile file = state()->version->find(number);
-  if (!file)
-    return Error{ErrorCode::not_found, "table file " + std::to_string(number) + " is not in use"};
-  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
-  ReadableEntries entries(file);
-  for (entries.seek_to_first(); entries.valid();) entries.next();
-  if (Status read = entries.status(); !read) return read.error();
-  if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
-  return Damage{number, caller_id(file->meta().table), entries.lost()};
-}
-
-Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
-  std::unique_lock lock(compaction_mutex_);
-  const CompactionHold hold(*this);
-  if (Status ended = end_compaction(lock); !ended) return ended;
-  const TableFile file = state()->version->find(damage.file);
-  if (!file) return {};
-  if (Status kept = link_into_quarantine(files_, file->path()); !kept) return kept;
-  const auto edit = copy_readable(store_, file, damage);
-  if (!edit) return edit.error();
-  // Before the new version is visible: readers take the version first and then check this.
-  if (expire_snapshots) snapshots_valid_from_.store(visible_.load());
-  if (Status installed = install(*edit, nullptr); !installed) return installed;
-  quarantined_files_.add();
-  schedule_compaction();
-  return {};
 }
 
 }  // namespace ouro::engine

@@ -1,0 +1,219 @@
+#include "engine/db/compaction_scheduler.hpp"
+
+#include "base/check.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::engine {
+
+CompactionScheduler::CompactionScheduler(const DbConfig& config, const Parts& parts)
+    : config_(config),
+      store_(parts.store),
+      state_(parts.state),
+      errors_(parts.errors),
+      versions_(parts.versions),
+      space_(parts.space),
+      scheduled_(config.lanes.compaction.size()) {}
+
+CompactionScheduler::Pause::Pause(CompactionScheduler& scheduler)
+    : scheduler_(scheduler), lock_(scheduler.mutex_) {
+  ++scheduler_.pauses_;
+}
+
+CompactionScheduler::Pause::~Pause() {
+  --scheduler_.pauses_;
+  scheduler_.wake_lanes();
+}
+
+// A running compaction is finished, so that dropping one range after another cannot starve it. One
+// that fails is given up, because what it cannot read may be what the caller is about to drop.
+Status CompactionScheduler::Pause::drain() {
+  ErrorHandler& errors = scheduler_.errors_;
+  // Another paused caller may begin the next one while this one waits.
+  while (scheduler_.running_)
+    if (Status finished = scheduler_.finish_running(lock_); !finished)
+      errors.note_background_error(finished);
+  return errors.is_unusable(LogKind::manifest) ? Status(errors.closed()) : Status();
+}
+
+// One lane while it keeps up; with level 0 half way from its limit to the stop, all of them.
+std::size_t CompactionScheduler::wanted_lanes() const {
+  const Options& options = config_.options;
+  const std::size_t lanes = config_.lanes.compaction.size();
+  if (pauses_.load() > 0) return lanes;  // a caller waits
+  if (state_.waiting_memtables() >= options.memtables_max) return lanes;
+  const std::size_t runs = state_.level0_runs();
+  if (runs <= options.level0_runs_max) return 1;
+  const std::size_t span = std::max(1u, (options.level0_runs_stop - options.level0_runs_max) / 2);
+  return std::min(lanes, 1 + (runs - options.level0_runs_max) * lanes / span);
+}
+
+void CompactionScheduler::schedule() {
+  resting_.store(false);
+  wake_lanes();
+}
+
+void CompactionScheduler::wake_lanes() {
+  if (errors_.is_unusable(LogKind::manifest)) return;
+  const std::size_t lanes = wanted_lanes();
+  for (std::size_t lane = 0; lane < lanes; ++lane)
+    if (!scheduled_[lane].exchange(true))
+      config_.post(*config_.lanes.compaction[lane], [this, lane] { compaction_job(lane); });
+}
+
+void CompactionScheduler::compaction_job(std::size_t lane) {
+  scheduled_[lane].store(false);
+  {
+    std::unique_lock lock(mutex_);
+    if (errors_.is_unusable(LogKind::manifest)) {
+      // If lanes are still at work on it, the last of them gives it up.
+      if (running_ && running_->busy == 0) running_.reset();
+      return;
+    }
+    if (!running_ && !begin_next_locked()) return;
+    const auto piece = running_->next(lane);
+    // Others work on the rest; the last of them goes on.
+    if (!piece) return;
+    const Status stepped = step(*piece, lock);
+    if (!stepped) return errors_.note_background_error(stepped);
+  }
+  wake_lanes();
+}
+
+bool CompactionScheduler::begin_next_locked() {
+  const Options& options = config_.options;
+  if (pauses_ > 0 || resting_.load()) return false;
+  // The version first: what it holds is older than the retention asked for after it.
+  const auto version = state_.version();
+  auto plan = pick(*version, options);
+  if (plan && config_.managed.load()) {
+    // A merge that fills the disk would suspend writes and free nothing. Half of the reserve stays
+    // for the log and for flushes.
+    const auto free = config_.files.free_space(options.directory);
+    plan = pick(*version, options,
+                free ? *free - std::min(*free, space_.reserve_bytes() / 2) : UINT64_MAX);
+    if (!plan) resting_.store(true);  // resume() looks again
+  }
+  if (!plan) return false;
+  begin_locked(version, std::move(*plan));
+  return true;
+}
+
+void CompactionScheduler::begin_locked(std::shared_ptr<const Version> version,
+                                       CompactionPlan plan) {
+  running_ = std::make_shared<RunningCompaction>(
+      std::make_unique<CompactionJob>(store_, std::move(version), std::move(plan),
+                                      state_.retention(), config_.lanes.compaction.size()));
+}
+
+// Does one piece without the lock. The last thread to leave ends the compaction: installs it if all
+// parts are finished, gives it up if one has failed.
+Status CompactionScheduler::step(RunningCompaction::Piece piece,
+                                 std::unique_lock<std::mutex>& lock) {
+  using State = RunningCompaction::State;
+  const std::shared_ptr<RunningCompaction> running = running_;
+  CompactionJob& job = *running->job;
+  if (!piece.prepares) running->parts[piece.part] = State::busy;
+  ++running->busy;
+  lock.unlock();
+  Result<bool> done = false;
+  if (piece.prepares) {
+    if (Status ready = job.prepare(); !ready) done = ready.error();
+  } else {
+    done = job.step_part(piece.part);
+  }
+  lock.lock();
+  --running->busy;
+  step_ended_.notify_all();
+  if (!done) {
+    if (!running->failed) running->failed = done.error();
+  } else if (piece.prepares) {
+    running->prepared = true;
+    running->unfinished = job.parts();
+    running->parts.assign(job.parts(), State::waiting);
+  } else {
+    running->parts[piece.part] = *done ? State::finished : State::waiting;
+    if (*done) --running->unfinished;
+  }
+  if (running->busy > 0) return {};
+  if (running->failed)
+    running_.reset();
+  else if (running->all_finished())
+    install_locked();
+  if (!running->failed) return {};
+  // Tried again after the next flush, or when a commit is refused; trying at once would only spin.
+  resting_.store(true);
+  return *running->failed;
+}
+
+void CompactionScheduler::install_locked() {
+  const auto running = std::exchange(running_, nullptr);
+  CompactionJob& job = *running->job;
+  bytes_read_.add(job.bytes_read());
+  running->bytes_written = job.bytes_written();
+  bytes_written_.add(running->bytes_written);
+  Status installed = job.finish();
+  if (installed) installed = versions_.install(job.take_edit(), nullptr);
+  if (installed)
+    compactions_.add();
+  else
+    running->failed = installed.error();
+}
+
+Status CompactionScheduler::finish_running(std::unique_lock<std::mutex>& lock) {
+  check(lock.owns_lock());
+  const auto running = running_;
+  while (running_ && running_ == running) {
+    if (const auto piece = running->next(0))
+      static_cast<void>(step(*piece, lock));
+    else
+      step_ended_.wait(lock);
+  }
+  if (running && running->failed) return *running->failed;
+  return {};
+}
+
+Status CompactionScheduler::compact_table(TableId table, std::unique_lock<std::mutex>& lock) {
+  const auto version = state_.version();
+  auto plan = pick_all(*version, table);
+  if (!plan) return {};
+  begin_locked(version, std::move(*plan));
+  wake_lanes();
+  return finish_running(lock);
+}
+
+Status CompactionScheduler::compact_all() {
+  Pause pause(*this);
+  if (errors_.is_unusable(LogKind::manifest)) return errors_.closed();
+  Status done = finish_running(pause.lock_);
+  for (std::size_t table = 0; done && table < config_.options.tables.size(); ++table)
+    done = compact_table(static_cast<TableId>(table), pause.lock_);
+  return done;
+}
+
+Result<std::uint64_t> CompactionScheduler::rewrite_file(std::uint64_t number) {
+  Pause pause(*this);
+  if (Status ended = pause.drain(); !ended) return ended.error();
+  const auto version = state_.version();
+  const TableFile file = version->find(number);
+  if (!file) return std::uint64_t{0};
+  CompactionPlan plan;
+  plan.table = file->meta().table;
+  plan.level = plan.output_level = file->meta().level;
+  plan.inputs = {number};
+  plan.may_move = false;
+  plan.in_place = true;
+  begin_locked(version, std::move(plan));
+  const std::shared_ptr<RunningCompaction> running = running_;
+  if (Status done = finish_running(pause.lock_); !done) return done.error();
+  return file->meta().size - std::min(file->meta().size, running->bytes_written);
+}
+
+void CompactionScheduler::add_to(Stats& stats) const {
+  stats.compactions = compactions_.value();
+  stats.compaction_bytes_read = bytes_read_.value();
+  stats.compaction_bytes_written = bytes_written_.value();
+}
+
+}  // namespace ouro::engine

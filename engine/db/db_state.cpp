@@ -1,0 +1,62 @@
+#include "engine/db/db_state.hpp"
+
+#include <algorithm>
+
+namespace ouro::engine {
+namespace {
+
+constexpr std::size_t least_cache_share = 8;
+
+}  // namespace
+
+DbState::DbState(const DbConfig& config, BlockCache& cache)
+    : config_(config),
+      cache_(cache),
+      pages_(std::make_shared<PagePool>(
+          config.options.memtable_bytes,
+          [this] { config_.post(config_.lanes.flush, [this] { pages_->fill(); }); })),
+      current_(
+          [this] { config_.post(config_.lanes.flush, [this] { current_.free_disposed(); }); }) {}
+
+std::uint64_t DbState::oldest_log() const {
+  const auto present = read();
+  return present->waiting.empty() ? present->active->first_log : present->waiting.back()->first_log;
+}
+
+void DbState::update(UniqueFunction<void(ReadState&)> change) {
+  current_.update([&](ReadState& next) {
+    change(next);
+    std::size_t runs = 0;
+    for (std::size_t table = 0; table < next.version->table_count(); ++table)
+      runs = std::max(runs, next.version->level(static_cast<TableId>(table), 0).files.size());
+    level0_runs_.store(runs, std::memory_order_relaxed);
+    std::uint64_t largest = 0;
+    for (const TableFile& file : next.version->files())
+      largest = std::max(largest, file->meta().size);
+    largest_file_.store(largest, std::memory_order_relaxed);
+    share_memory(next);
+    waiting_memtables_.store(next.waiting.size(), std::memory_order_relaxed);
+  });
+}
+
+// The cache has what memtables, indexes and filters leave.
+void DbState::share_memory(const ReadState& next) {
+  std::size_t taken = config_.options.memtable_bytes + pages_->bytes_max() + next.version->memory();
+  for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
+  taken += lent_memory_.load();
+  const std::size_t budget = config_.options.memory_bytes;
+  cache_.set_capacity(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
+}
+
+void DbState::lend_memory(std::size_t bytes) {
+  lent_memory_.store(bytes);
+  update([](ReadState&) {});
+}
+
+std::shared_ptr<Generation> DbState::new_generation(std::uint64_t first_log) const {
+  const Options& options = config_.options;
+  return std::make_shared<Generation>(
+      std::make_shared<Memtable>(options.tables, options.memtable_bytes, pages_), first_log);
+}
+
+}  // namespace ouro::engine

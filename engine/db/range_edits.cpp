@@ -1,0 +1,147 @@
+#include "engine/db/range_edits.hpp"
+
+#include "base/coding.hpp"
+#include "base/hash.hpp"
+#include "engine/compaction/flush.hpp"
+#include "engine/db/range_filter.hpp"
+#include "engine/table/level_iterator.hpp"
+#include "engine/table/merging_iterator.hpp"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace ouro::engine {
+namespace {
+
+constexpr std::size_t step_bytes = std::size_t{1} << 20;
+
+/// A job that keeps every version of every key: only compaction decides what is no longer needed.
+TableJob::Plan plan_for(TableId id, unsigned level, std::uint64_t file_bytes) {
+  TableJob::Plan plan;
+  plan.table = id;
+  plan.level = level;
+  plan.file_bytes = file_bytes;
+  return plan;
+}
+
+Status run(TableJob& job) {
+  for (;;) {
+    const auto done = job.step(step_bytes);
+    if (!done) return done.error();
+    if (*done) return {};
+  }
+}
+
+Status rewrite_without(const TableStore& store, const TableReader& file, const Range& range,
+                       VersionEdit& edit) {
+  const auto rest = without_range(file.iterator(past_cache), range);
+  // One file stays one file, for a run of level 0 must.
+  TableJob::Plan plan = plan_for(file.meta().table, file.meta().level, 0);
+  auto replaced = replaced_with(store, file);
+  if (!replaced) return replaced.error();
+  plan.replaced = std::move(*replaced);
+  TableJob job(store, std::move(plan), *rest);
+  if (Status done = run(job); !done) return done;
+  for (FileMeta& written : job.take_files()) edit.added.push_back(std::move(written));
+  return {};
+}
+
+/// For messages: keys may be of any bytes and long.
+std::string readable(std::string_view key) {
+  constexpr std::size_t shown_max = 40;
+  constexpr char digits[] = "0123456789abcdef";
+  std::string text = "\"";
+  for (const char c : key.substr(0, shown_max)) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte > ' ' && byte < 0x7f && c != '\\' && c != '"')
+      text += c;
+    else
+      text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+  }
+  return text + (key.size() > shown_max ? "...\"" : "\"");
+}
+
+}  // namespace
+
+Result<VersionEdit> edit_for_drop(const TableStore& store, const Version& version,
+                                  const RangeDrop& drop) {
+  VersionEdit edit;
+  for (unsigned level = 0; level < level_count; ++level)
+    for (const TableFile& file : version.level(drop.table, level).files) {
+      const FileMeta& meta = file->meta();
+      if (!overlaps(meta, drop.range) || meta.min_sequence > drop.last) continue;
+      edit.removed.push_back(meta.number);
+      if (covers(drop.range, meta)) continue;
+      if (Status rewritten = rewrite_without(store, *file, drop.range, edit); !rewritten) {
+        remove_tables(store, edit);
+        return rewritten.error();
+      }
+    }
+  return edit;
+}
+
+// Not even a removal may be there: it would hide what is older, and what is taken in is.
+Status check_unused(const Options& options, const ReadState& state, TableId id,
+                    const OpenedExport& source) {
+  const std::string& smallest = source.tables().front()->meta().smallest;
+  const std::string& largest = source.tables().back()->meta().largest;
+  // One key longer than the last: the range's end is exclusive.
+  const auto entries = merge(sources_of(state, id, {smallest, largest + '\0'}, past_cache));
+  entries->seek(smallest, sequence_max);
+  if (!entries->valid()) return entries->status();
+  const std::string_view key = entries->entry().key;
+  if (key > largest) return {};
+  return Error{ErrorCode::exists,
+               source.directory() + ": its keys range from " + readable(smallest) + " to " +
+                   readable(largest) + ", where the table \"" + options.tables[id].name +
+                   "\" holds " + readable(key) + " already; drop that range first"};
+}
+
+// Writes the export's entries as files of this database's deepest level. A file there whose keys
+// lie on both sides of them is rewritten together with them, for files of a level must not
+// overlap; as nothing lies in the export's range there is at most one.
+Result<VersionEdit> edit_for_ingest(const TableStore& store, const Version& version, TableId id,
+                                    const OpenedExport& source) {
+  constexpr unsigned level = level_count - 1;
+  std::uint64_t expected = source.totals().entries;
+  VersionEdit edit;
+  TableJob::Plan plan = plan_for(id, level, store.options.table_file_bytes);
+  std::vector<std::unique_ptr<EntryIterator>> sources;
+  sources.push_back(std::make_unique<LevelIterator>(source.tables(), past_cache));
+  for (const TableFile& file : version.level(id, level).files) {
+    if (!overlaps(file->meta(), source.tables().front()->meta().smallest,
+                  source.tables().back()->meta().largest))
+      continue;
+    expected += file->meta().entries;
+    edit.removed.push_back(file->meta().number);
+    sources.push_back(file->iterator(past_cache));
+    auto replaced = replaced_with(store, *file);
+    if (!replaced) return replaced.error();
+    plan.replaced = std::move(*replaced);
+  }
+  const auto entries = merge(std::move(sources));
+  TableJob job(store, std::move(plan), *entries);
+  if (Status done = run(job); !done) return done.error();
+  // A read error must never pass for the end of a file.
+  if (job.entries_read() != expected)
+    return Error{ErrorCode::corruption, source.directory() + ": " +
+                                            std::to_string(job.entries_read()) +
+                                            " entries were read instead of " +
+                                            std::to_string(expected) + "; verify the database"};
+  edit.added = job.take_files();
+  return edit;
+}
+
+DbIdentity export_identity(const DbIdentity& database, const std::string& directory,
+                           std::uint64_t number) {
+  const std::string_view source(database.data(), database.size());
+  std::string bytes;
+  put_fixed(bytes, hash64(directory, hash64(source, number)));
+  put_fixed(bytes, hash64(source));
+  DbIdentity identity{};
+  bytes.copy(identity.data(), identity.size());
+  return identity;
+}
+
+}  // namespace ouro::engine

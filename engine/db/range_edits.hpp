@@ -1,0 +1,41 @@
+// The table files that drop a range of keys or ingest an export.
+//
+// The functions that return an edit write its new files, but do not install it. No compaction may
+// run from the moment their version is taken until the edit is installed.
+#pragma once
+
+#include "base/result.hpp"
+#include "engine/db.hpp"
+#include "engine/db/range_export.hpp"
+#include "engine/table/table_store.hpp"
+#include "engine/version/read_state.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace ouro::engine {
+
+/// For reads that must not displace cached blocks.
+inline constexpr IterateOptions past_cache{.mode = ReadMode::blocking, .fill_cache = false};
+
+struct RangeDrop {
+  TableId table;
+  const Range& range;
+  Sequence last;  ///< Later changes stay. No file holds both earlier and later ones.
+};
+
+Result<VersionEdit> edit_for_drop(const TableStore& store, const Version& version,
+                                  const RangeDrop& drop);
+
+/// Error exists if the table holds an entry between the first and the last key of `source`.
+Status check_unused(const Options& options, const ReadState& state, TableId id,
+                    const OpenedExport& source);
+/// Requires that check_unused() has passed.
+Result<VersionEdit> edit_for_ingest(const TableStore& store, const Version& version, TableId id,
+                                    const OpenedExport& source);
+
+/// An identity for an export, so that its files are never mistaken for those of the database.
+DbIdentity export_identity(const DbIdentity& database, const std::string& directory,
+                           std::uint64_t number);
+
+}  // namespace ouro::engine

@@ -2,26 +2,15 @@
 
 #include "base/base64.hpp"
 #include "base/coding.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 namespace ouro {
 namespace {
 
 constexpr std::string_view plain_entry = "plain";
-
-std::string hex_digits_of(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  text.reserve(2 * bytes.size());
-  for (const char byte : bytes) {
-    text += digits[static_cast<unsigned char>(byte) >> 4];
-    text += digits[static_cast<unsigned char>(byte) & 15];
-  }
-  return text;
-}
 
 std::string_view without_blanks(std::string_view line) {
   constexpr std::string_view blanks = " \t\r";
@@ -30,21 +19,10 @@ std::string_view without_blanks(std::string_view line) {
   return line.substr(first, line.find_last_not_of(blanks) - first + 1);
 }
 
-std::string bytes_of_hex(std::string_view digits) {
-  std::string bytes(digits.size() / 2, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    const char* const pair = digits.data() + 2 * i;
-    std::uint8_t byte = 0;
-    if (std::from_chars(pair, pair + 2, byte, 16).ptr != pair + 2) return {};
-    bytes[i] = static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 std::optional<SecretKey> parse_key_line(std::string_view line) {
   std::string bytes;
   if (line.size() == 2 * SecretKey::size)
-    bytes = bytes_of_hex(line);
+    bytes = from_hex(line).value_or("");
   else if (Result<std::string> decoded = decode_base64(line, Base64::standard))
     bytes = *std::move(decoded);
   std::optional<SecretKey> key;
@@ -69,7 +47,7 @@ std::string key_id_text(MasterKeyId id) {
   if (id == no_master_key) return std::string(plain_entry);
   std::string bytes;
   put_big64(bytes, id);
-  return hex_digits_of(bytes);
+  return to_hex(bytes);
 }
 
 MasterKey::MasterKey(const SecretKey& key)
@@ -116,8 +94,7 @@ const MasterKey* Keyring::find(MasterKeyId id) const noexcept {
 }
 
 std::string key_file_entry(const SecretKey& key) {
-  return "# Ouro master key " + key_id_text(MasterKey(key).id) + "\n" + hex_digits_of(key.view()) +
-         "\n";
+  return "# Ouro master key " + key_id_text(MasterKey(key).id) + "\n" + to_hex(key.view()) + "\n";
 }
 
 std::string generate_key_file(Random& random) {

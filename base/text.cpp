@@ -20,7 +20,7 @@ std::string to_hex(std::string_view bytes) {
 std::optional<std::string> from_hex(std::string_view digits) {
   if (digits.size() % 2 != 0) return std::nullopt;
   std::string bytes;
-  bytes.reserve(digits.size() / 2);
+  bytes.reserve(digits.size() / 2);  // growing would leave copies of a secret in freed memory
   for (; !digits.empty(); digits.remove_prefix(2)) {
     const auto byte = parse_integer<std::uint8_t>(digits.substr(0, 2), 16);
     if (!byte) return std::nullopt;
@@ -29,8 +29,11 @@ std::optional<std::string> from_hex(std::string_view digits) {
   return bytes;
 }
 
+// Examines every character, because `text` may be a secret.
 bool is_lower_hex(std::string_view text) {
-  return text.find_first_not_of(lower_hex_digits) == std::string_view::npos;
+  bool all = true;
+  for (const char c : text) all &= (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+  return all;
 }
 
 }  // namespace ouro

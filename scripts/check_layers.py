@@ -25,7 +25,7 @@ ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)
 
 LAYERS = {
-    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead", ("openssl/",)),)),
+    "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead|sha256", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
     "runtime": Layer(("base",), ASIO),

@@ -1,5 +1,7 @@
 #include "net/tls/certificate_coverage.hpp"
 
+#include "base/coding.hpp"
+#include "base/text.hpp"
 #include "net/tls/openssl.hpp"
 
 #include <openssl/err.h>
@@ -17,11 +19,9 @@ std::string key_identifier(const X509* certificate) {
 
 // OpenSSL hashes the canonical form, so names that verification takes as equal have one hash.
 std::string name_identifier(const X509_NAME* name) {
-  unsigned long hash = X509_NAME_hash_ex(name, nullptr, nullptr, nullptr);
-  std::string text(ca_identifier_digits, '0');
-  for (auto digit = text.rbegin(); digit != text.rend(); ++digit, hash >>= 4U)
-    *digit = "0123456789abcdef"[hash & 15U];
-  return text;
+  std::string hash;
+  put_big64(hash, X509_NAME_hash_ex(name, nullptr, nullptr, nullptr));
+  return to_hex(hash);
 }
 
 /// Adds the keys of those `candidates` that sign `certificate`. Returns whether there is one.

@@ -1,12 +1,13 @@
 #include "net/tls/openssl.hpp"
 
 #include "base/check.hpp"
+#include "base/sha256.hpp"
+#include "base/text.hpp"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 
 namespace ouro::net::openssl {
@@ -74,16 +75,11 @@ std::string to_pem(const EVP_PKEY* private_key) {
 std::string key_fingerprint(const X509* certificate) {
   unsigned char* der = nullptr;
   const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
-  std::array<unsigned char, 32> digest{};
-  check(size > 0 && EVP_Digest(der, static_cast<std::size_t>(size), digest.data(), nullptr,
-                               EVP_sha256(), nullptr) == 1);
+  check(size > 0);
+  const Sha256Digest digest =
+      sha256({reinterpret_cast<const char*>(der), static_cast<std::size_t>(size)});
   OPENSSL_free(der);
-  std::string text;
-  for (const unsigned byte : digest) {
-    text += "0123456789abcdef"[byte >> 4U];
-    text += "0123456789abcdef"[byte & 15U];
-  }
-  return text;
+  return to_hex(view_of(digest));
 }
 
 std::string common_name(const X509* certificate) {

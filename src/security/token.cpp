@@ -1,13 +1,11 @@
 #include "security/token.hpp"
 
-#include "base/check.hpp"
+#include "base/sha256.hpp"
+#include "base/text.hpp"
 #include "cluster/state/access_rules.hpp"
 
 #include <fmt/format.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
-
-#include <charconv>
 
 namespace ouro::security {
 namespace {
@@ -16,12 +14,6 @@ constexpr std::string_view digest_prefix = "ouro-digest_";
 constexpr std::size_t secret_digits = 64;
 constexpr std::size_t secret_offset = token_prefix.size() + cluster::token_id_size + 1;
 constexpr std::size_t stem_size = secret_offset + secret_digits;
-
-bool is_lower_hex(std::string_view text) {
-  bool all = true;
-  for (const char c : text) all &= (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
-  return all;
-}
 
 }  // namespace
 
@@ -45,16 +37,16 @@ std::optional<TokenParts> parse_token(std::string_view text) {
   const std::string_view rest = text.substr(stem_size);
   if (rest.empty()) return parts;
   if (rest.size() < 2 || rest[0] != '_' || rest[1] == '0') return std::nullopt;
-  const char* const end = rest.data() + rest.size();
-  const auto [stop, error] = std::from_chars(rest.data() + 1, end, parts.epoch);
-  if (error != std::errc() || stop != end) return std::nullopt;
+  const std::optional<Epoch> epoch = parse_integer<Epoch>(rest.substr(1));
+  if (!epoch) return std::nullopt;
+  parts.epoch = *epoch;
   return parts;
 }
 
 std::string token_digest_text(std::string_view token) {
   return fmt::format("{}{}_{}", digest_prefix,
                      token.substr(token_prefix.size(), cluster::token_id_size),
-                     hex_of(secure_digest(token)));
+                     to_hex(secure_digest(token)));
 }
 
 std::optional<TokenDigest> parse_admin_token(std::string_view text) {
@@ -66,13 +58,7 @@ std::optional<TokenDigest> parse_admin_token(std::string_view text) {
   const std::optional<TokenParts> parts = parse_token(shaped);
   if (!parts || parts->epoch != 0) return std::nullopt;
   if (!is_digest) return TokenDigest{std::string(parts->id), secure_digest(text)};
-  TokenDigest token{std::string(parts->id), {}};
-  for (std::size_t at = secret_offset; at < stem_size; at += 2) {
-    unsigned char byte = 0;
-    std::from_chars(shaped.data() + at, shaped.data() + at + 2, byte, 16);
-    token.digest += static_cast<char>(byte);
-  }
-  return token;
+  return TokenDigest{std::string(parts->id), *from_hex(parts->stem.substr(secret_offset))};
 }
 
 Status check_admin_token(std::string_view text) {
@@ -85,25 +71,12 @@ Status check_admin_token(std::string_view text) {
 }
 
 std::string secure_digest(std::string_view bytes) {
-  std::string digest(cluster::token_digest_size, '\0');
-  auto* const out = reinterpret_cast<unsigned char*>(digest.data());
-  check(EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_sha256(), nullptr) == 1);
-  return digest;
+  static_assert(sizeof(Sha256Digest) == cluster::token_digest_size);
+  return std::string(view_of(sha256(bytes)));
 }
 
 bool equal_secrets(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
-}
-
-std::string hex_of(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  text.reserve(2 * bytes.size());
-  for (const char c : bytes) {
-    text += digits[static_cast<unsigned char>(c) >> 4U];
-    text += digits[static_cast<unsigned char>(c) & 15U];
-  }
-  return text;
 }
 
 }  // namespace ouro::security

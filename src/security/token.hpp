@@ -54,7 +54,4 @@ std::string secure_digest(std::string_view bytes);
 /// Compares in a time that depends on the sizes only.
 bool equal_secrets(std::string_view a, std::string_view b);
 
-/// Lower-case hexadecimal digits, two for each byte.
-std::string hex_of(std::string_view bytes);
-
 }  // namespace ouro::security

@@ -3,18 +3,12 @@
 #include "base/keyring.hpp"
 
 #include "base/base64.hpp"
+#include "base/text.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>
 
 namespace ouro::keyring_test {
-
-std::string from_hex(const std::string& digits) {
-  std::string bytes;
-  for (std::size_t at = 0; at < digits.size(); at += 2)
-    bytes += static_cast<char>(std::stoi(digits.substr(at, 2), nullptr, 16));
-  return bytes;
-}
 
 constexpr const char* counting_key =
     "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
@@ -22,11 +16,11 @@ constexpr const char* counting_key =
 TEST_CASE("AES-256-GCM matches test case 14 of its specification", "[aead]") {
   std::string message(16 + Aead::tag_size, '\0');
   Aead(SecretKey()).seal(0, "", message);
-  CHECK(message == from_hex("cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919"));
+  CHECK(message == *from_hex("cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919"));
 }
 
 TEST_CASE("a message opens only with its own key, nonce and associated data", "[aead]") {
-  const Aead aead{SecretKey(from_hex(counting_key))}, other{SecretKey()};
+  const Aead aead{SecretKey(*from_hex(counting_key))}, other{SecretKey()};
   std::string sealed = "secret" + std::string(Aead::tag_size, ' ');
   aead.seal(7, "head", sealed);
   const auto opened = [&](const Aead& by, std::uint64_t nonce, const char* head, std::size_t size) {
@@ -44,18 +38,20 @@ TEST_CASE("a message opens only with its own key, nonce and associated data", "[
 }
 
 TEST_CASE("key wrapping matches section 4.6 of RFC 3394", "[aead]") {
-  const SecretKey wrapping(from_hex(counting_key));
-  const SecretKey key(from_hex("00112233445566778899aabbccddeeff000102030405060708090a0b0c0d0e0f"));
+  const SecretKey wrapping(*from_hex(counting_key));
+  const SecretKey key(
+      *from_hex("00112233445566778899aabbccddeeff000102030405060708090a0b0c0d0e0f"));
   const std::string wrapped = wrap_key(wrapping, key);
-  CHECK(wrapped == from_hex("28c9f404c4b810f4cbccb35cfb87f8263f5786e2d80ed326cbc7f0e71a99f43bfb988b"
-                            "9b7a02dd21"));
+  CHECK(wrapped ==
+        *from_hex("28c9f404c4b810f4cbccb35cfb87f8263f5786e2d80ed326cbc7f0e71a99f43bfb988b"
+                  "9b7a02dd21"));
   CHECK(unwrap_key(wrapping, wrapped)->view() == key.view());
   CHECK_FALSE(unwrap_key(key, wrapped));
   CHECK_FALSE(unwrap_key(wrapping, wrapped.substr(8)));
 }
 
 TEST_CASE("a key file may hold a key as hexadecimal, base64 or binary", "[keyring]") {
-  const std::string bytes = from_hex(counting_key);
+  const std::string bytes = *from_hex(counting_key);
   for (const std::string& text :
        {std::string(counting_key),
         "# note\r\n\r\n  " + encode_base64(bytes, Base64::standard) + "\r\n", bytes,

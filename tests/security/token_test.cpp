@@ -1,5 +1,6 @@
 #include "security/token.hpp"
 
+#include "base/text.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>
@@ -60,7 +61,7 @@ TEST_CASE("the digest of an admin token enrolls the same token, and is no token 
 }
 
 TEST_CASE("the digest is SHA-256") {
-  CHECK(hex_of(secure_digest("abc")) ==
+  CHECK(to_hex(secure_digest("abc")) ==
         "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 }
 

@@ -5,13 +5,13 @@
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
+#include "base/text.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <limits>
 #include <set>
@@ -48,13 +48,12 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
                          name == "empty" || name == "leased";
-    std::uint64_t number = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number, is_token ? 16 : 10);
-    if (error != std::errc() || stop != end || (is_flag && number > 1)) {
+    const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
+    if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
       return bad_parameter(name + (is_token ? " must be a token in hexadecimal" : wanted));
     }
+    const std::uint64_t number = *parsed;
     if (is_token) (name == "first" ? range.first : range.last) = number;
     if (name == "repeated") query.repeated = number == 1;
     if (name == "append") query.append = number == 1;

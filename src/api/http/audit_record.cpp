@@ -3,6 +3,7 @@
 #include "api/http/control_escapes.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/route.hpp"
+#include "base/text.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "runtime/time_text.hpp"
 #include "security/access_control.hpp"
@@ -27,7 +28,7 @@ void put_audit_text(std::string& line, std::string_view name, std::string_view t
 void put_audit_key(std::string& line, const std::string& name, std::string_view key, bool plain) {
   if (plain || key.empty()) return put_json_bytes(line, name, key.substr(0, kv::key_size_max));
   const std::string digest = security::secure_digest(key).substr(0, audit_hash_bytes);
-  put_audit_text(line, name + "_sha256", security::hex_of(digest));
+  put_audit_text(line, name + "_sha256", to_hex(digest));
 }
 
 void put_audit_request(std::string& line, const AuditedRequest& request) {

@@ -1,10 +1,10 @@
 #include "api/http/body_admission.hpp"
 
+#include "base/text.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <string_view>
 
@@ -17,10 +17,8 @@ Duration request_timeout(const HttpHead& head) {
   if (!target) return fallback;
   for (const auto& [name, value] : target->query) {
     if (name != "timeout") continue;
-    unsigned milliseconds = 0;
-    const char* const end = value.data() + value.size();
-    if (std::from_chars(value.data(), end, milliseconds).ptr == end && milliseconds >= 1 &&
-        milliseconds <= milliseconds_max)
+    const unsigned milliseconds = parse_integer<unsigned>(value).value_or(0);
+    if (milliseconds >= 1 && milliseconds <= milliseconds_max)
       return std::chrono::milliseconds(milliseconds);
   }
   return fallback;

@@ -8,10 +8,10 @@
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
+#include "base/text.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace ouro::api {
@@ -96,13 +96,6 @@ HttpResponse timed(HttpResponse response, const Call& call) {
 Task<strong::Outcome<strong::TxnResult>> execute_key_request(const Call& call,
                                                              KeyRequest& request) {
   return call.services.strong->execute(std::move(request.target), std::move(request.txn));
-}
-
-std::optional<std::int64_t> parse_addend(std::string_view text) {
-  std::int64_t number = 0;
-  const char* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, number);
-  return error == std::errc() && end == last ? std::optional(number) : std::nullopt;
 }
 
 std::optional<Problem> check_txn_range(const Call& call, Verb verb, const strong::TxnRange& range) {
@@ -209,7 +202,8 @@ Task<HttpResponse> add_to_number(Call call) {
   Checked<KeyRequest> request = read_key_request(call, KeyVerb::add);
   if (!request) co_return problem_response(request.error(), call.asked);
   const std::string* const text = query_value(call, "add");
-  const std::optional<std::int64_t> addend = text != nullptr ? parse_addend(*text) : std::nullopt;
+  const std::optional<std::int64_t> addend =
+      text != nullptr ? parse_integer<std::int64_t>(*text) : std::nullopt;
   if (!addend)
     co_return problem_response(bad_parameter("add must be a decimal 64-bit signed integer"),
                                call.asked);

@@ -77,11 +77,5 @@ TEST_CASE("a process says who it is") {
   CHECK(decode_me(encode_who()).has_error());
 }
 
-TEST_CASE("whoever had an id and is no member was removed") {
-  CHECK(was_removed(welcome(), NodeId(2)));
-  CHECK_FALSE(was_removed(welcome(), NodeId(3)));
-  CHECK_FALSE(was_removed(welcome(), NodeId(5)));  // not given yet, as far as that node knows
-}
-
 }  // namespace
 }  // namespace ouro::cluster::cluster_wire_test

@@ -51,7 +51,6 @@ class SwimNetwork {
   Swim& core(NodeId id) { return *node(id).core; }
   const Member& seen(NodeId by, NodeId about) { return *core(by).members().find(about); }
   std::uint64_t bytes_sent() const { return bytes_sent_; }
-  std::uint64_t packets_sent() const { return packets_sent_; }
   /// Everything that any node came to believe, in order.
   std::vector<Seen> log;
 
@@ -171,7 +170,6 @@ class SwimNetwork {
     constexpr std::uint64_t frame_bytes = 32;  // of runtime/frame.hpp
     std::string bytes = encode(envelope.packet);
     bytes_sent_ += bytes.size() + frame_bytes;
-    ++packets_sent_;
     const NodeId to = envelope.to;
     if (options_.refuses && !running(to)) {
       const std::uint32_t sequence = envelope.packet.sequence;
@@ -200,7 +198,7 @@ class SwimNetwork {
   std::map<NodeId, Node> nodes_;
   std::set<std::pair<NodeId, NodeId>> cuts_;
   std::priority_queue<Event> events_;
-  std::uint64_t last_order_ = 0, bytes_sent_ = 0, packets_sent_ = 0;
+  std::uint64_t last_order_ = 0, bytes_sent_ = 0;
 };
 
 }  // namespace ouro::cluster::swim

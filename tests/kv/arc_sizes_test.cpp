@@ -61,20 +61,20 @@ TEST_CASE("a node that is asked before it was let in has nothing to tell") {
   Transfer t;
   const NothingKnown metadata;
   ArcSizes sizes({t.a().db(), t.a().lane(), t.a().world().loop(0), metadata, source_a});
-  const Result<SizeByArc> told = decode_sizes(t.a().run(sizes.answer()));
+  const Result<SizeReport> told = decode_report(t.a().run(sizes.answer()));
   REQUIRE(told);
-  CHECK(told->empty());
+  CHECK(told->bytes.empty());
 }
 
 TEST_CASE("sizes travel whole") {
   const SizeByArc sizes{{{1, 3, 256}, 5'000'000'000}, {{255, 5, 256}, 0}};
-  const Result<SizeByArc> read = decode_sizes(encode(sizes));
+  const Result<SizeReport> read = decode_report(encode(sizes));
   REQUIRE(read);
-  CHECK(*read == sizes);
+  CHECK(read->bytes == sizes);
   Message cut = encode(sizes);
   cut.attachment[0] = cut.attachment[0].part(0, cut.attachment[0].size() - 1);
-  CHECK_FALSE(decode_sizes(cut));
-  CHECK_FALSE(decode_sizes(encode_sizes_request()));
+  CHECK_FALSE(decode_report(cut));
+  CHECK_FALSE(decode_report(encode_sizes_request()));
 }
 
 TEST_CASE("key counts and rates are sent only to a node that asks for them") {

@@ -34,6 +34,13 @@ inline Object object(const std::vector<Dot>& dots) {
   return object;
 }
 
+/// The frame of a key's durable state. `names` are the dots of the write that it announces.
+inline Frame frame_of(const Object& object, const DotSet& durable_seen, std::vector<Dot> names) {
+  Frame frame{object.live, filled_context(object, durable_seen), std::move(names)};
+  for (const Dot& name : frame.names) frame.context.add(name);
+  return frame;
+}
+
 inline std::vector<Dot> dots_of(const std::vector<Sibling>& live) {
   std::vector<Dot> dots;
   for (const Sibling& sibling : live) dots.push_back(sibling.dot);

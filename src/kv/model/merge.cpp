@@ -134,10 +134,4 @@ DotSet filled_context(const Object& object, const DotSet& durable_seen) {
   return context;
 }
 
-Frame frame_of(const Object& object, const DotSet& durable_seen, std::vector<Dot> names) {
-  Frame frame{object.live, filled_context(object, durable_seen), std::move(names)};
-  for (const Dot& dot : frame.names) frame.context.add(dot);
-  return frame;
-}
-
 }  // namespace ouro::kv

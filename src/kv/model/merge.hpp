@@ -65,8 +65,4 @@ bool settle(Object& local, const DotSet& seen);
 /// The context that a replica's answer carries: everything it can vouch for. Of durable state only.
 DotSet filled_context(const Object& object, const DotSet& durable_seen);
 
-/// The frame of a key's durable state. `names`: the dots of the write it announces (for an answer
-/// to an exchange: those dots of the key that the other side lacks); empty for a repair.
-Frame frame_of(const Object& object, const DotSet& durable_seen, std::vector<Dot> names);
-
 }  // namespace ouro::kv

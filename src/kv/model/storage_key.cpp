@@ -17,7 +17,6 @@ constexpr char drop_tag = 'd';
 constexpr char stamp_tag = 'h';
 constexpr char halved_tag = 'w';
 constexpr char unverified_tag = 'u';
-constexpr char place_tag = 'b';
 
 void put_arc(std::string& out, ArcId arc) {
   out.push_back(static_cast<char>(arc_kind(arc)));
@@ -122,23 +121,6 @@ Result<ArcId> parse_clock_key(std::string_view bytes) { return parse_arc_key(clo
 Result<ArcId> parse_stream_key(std::string_view bytes) { return parse_arc_key(stream_tag, bytes); }
 Result<ArcId> parse_drop_key(std::string_view bytes) { return parse_arc_key(drop_tag, bytes); }
 Result<ArcId> parse_halved_key(std::string_view bytes) { return parse_arc_key(halved_tag, bytes); }
-
-std::string place_prefix() { return std::string(1, place_tag); }
-
-std::string place_prefix(std::string_view bucket, std::uint64_t generation) {
-  std::string bytes = place_prefix();
-  put_sized(bytes, bucket);
-  put_varint(bytes, generation);
-  return bytes;
-}
-
-std::string place_key(const DataKey& key) {
-  std::string bytes = place_prefix(key.bucket, key.generation);
-  const std::uint32_t place = place_of(key.token);
-  bytes.push_back(static_cast<char>(place >> 8));
-  bytes.push_back(static_cast<char>(place));
-  return bytes;
-}
 
 std::string rest_prefix(ArcId arc) {
   std::string bytes(1, rest_tag);

@@ -106,16 +106,7 @@ std::string halved_key(ArcId arc);
 std::string halved_prefix();
 Result<ArcId> parse_halved_key(std::string_view bytes);
 
-/// Table `clocks`, 'b': the node has had keys of a bucket in a stretch of tokens, one of
-/// 2^place_bits; its value is empty (kv/storage/bucket_places.hpp).
-constexpr int place_bits = 14;
-constexpr std::uint32_t place_of(ring::Token token) {
-  return static_cast<std::uint32_t>(token >> (64 - place_bits));
-}
-/// The row for the stretch in which the key lies.
-std::string place_key(const DataKey& key);
-std::string place_prefix(std::string_view bucket, std::uint64_t generation);
-std::string place_prefix();
+// Table `clocks`, 'b': see kv/storage/bucket_places.hpp.
 
 /// Table `changes`, the dot log: its value is the data key that the dot's write changed; empty, if
 /// that lies in the other half of what was one arc once. The dots of one actor lie in the order of

@@ -167,7 +167,7 @@ class Fixture {
         thread_([this] { loop_.run(); }) {}
 
   ~Fixture() {
-    on_loop([this] { server_.reset(); });
+    destroy_server();
     loop_.stop();
     thread_.join();
   }
@@ -175,6 +175,9 @@ class Fixture {
   std::uint16_t port() const { return server_->port(); }
   Clock& clock() { return clock_; }
   HttpServer& server() { return *server_; }
+  void destroy_server() {
+    on_loop([this] { server_.reset(); });
+  }
   StreamLog& streams() { return handler_.streams(); }
   asio::io_context& loop() { return loop_; }
 

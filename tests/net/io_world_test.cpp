@@ -7,6 +7,7 @@
 #include "tests/support/catch.hpp"
 
 #include <csignal>
+#include <memory>
 #include <set>
 #include <thread>
 
@@ -48,13 +49,26 @@ TEST_CASE("a world that never ran can be destroyed with work waiting in it") {
   CHECK(threads.empty());
 }
 
-Task<void> sleep_for_ever(Clock& clock) { co_await sleep_until(clock, Instant::max()); }
+/// Counts in `steps` that it began to sleep, and that it woke.
+Task<void> sleep_for_ever(Clock& clock, std::shared_ptr<int> steps) {
+  ++*steps;
+  co_await sleep_until(clock, Instant::max());
+  ++*steps;
+}
 
 TEST_CASE("a stopped world destroys what still waits") {
-  IoWorld world;
-  asio::co_spawn(world.loop(0).executor(), sleep_for_ever(world.loop(0).clock()), asio::detached);
-  asio::post(world.loop(0).executor(), [&] { world.stop(); });
-  world.run();
+  const auto steps = std::make_shared<int>(0);
+  {
+    IoWorld world;
+    asio::co_spawn(world.loop(0).executor(), sleep_for_ever(world.loop(0).clock(), steps),
+                   asio::detached);
+    asio::post(world.loop(0).executor(), [&] { world.stop(); });
+    world.run();
+    REQUIRE(*steps == 1);
+    CHECK(steps.use_count() == 2);
+  }
+  CHECK(steps.use_count() == 1);
+  CHECK(*steps == 1);
 }
 
 Task<void> wait_and_wake(Loop& loop, bool& in_order, IoWorld& world) {

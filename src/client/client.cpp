@@ -52,7 +52,8 @@ void read_problem(Answer& answer) {
   answer.indeterminate = flag("indeterminate");
 }
 
-/// Another node may do better, and asking it cannot do harm.
+}  // namespace
+
 bool worth_another(const Result<Answer>& answer, bool reads) {
   if (answer) return answer->retryable && !answer->indeterminate;
   switch (answer.error().code) {
@@ -66,8 +67,6 @@ bool worth_another(const Result<Answer>& answer, bool reads) {
       return false;
   }
 }
-
-}  // namespace
 
 Answer read_answer(net::HttpClientResponse response) {
   Answer answer;

@@ -216,6 +216,12 @@ class HttpClientTest(unittest.TestCase):
         self.ouro(6, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
         self.assertEqual((batches(first), batches(second)), (1, 0))
 
+    def test_an_import_stops_at_a_read_only_node_as_a_put_does(self):
+        first, second = self.server(), self.server()
+        first.respond = lambda request: (200, {}, b"{}") if request.command == "GET" else full_problem(403, "read_only")
+        self.ouro(1, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
+        self.assertEqual((batches(first), batches(second)), (1, 0))
+
     def test_an_import_tries_a_refused_batch_or_operation_six_times(self):
         refusal = full_problem(503, "overloaded", True)
         for code, response in ((5, refusal), (1, (200, {}, b'{"results":[%s]}' % refusal[2]))):

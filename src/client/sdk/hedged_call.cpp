@@ -1,5 +1,7 @@
 #include "client/sdk/hedged_call.hpp"
 
+#include "client/answer.hpp"
+
 #include <algorithm>
 #include <atomic>
 #include <thread>
@@ -49,7 +51,7 @@ std::optional<HedgedCall::Response> HedgedCall::poll(Milliseconds now) {
       for (std::size_t i = 0; i < attempt->node; ++i) transport_.report_failure(nodes_[i], {});
       return Response{*std::move(answer), attempt->sent};
     }
-    if (!answer && !classify(answer.error()).failure.outcome_unknown()) ++unsent_;
+    if (!answer && client::worth_another(answer, false)) ++unsent_;
     last_failure_ = std::move(answer);
     next_attempt_ = std::min(next_attempt_, now + retry_pause);
   }

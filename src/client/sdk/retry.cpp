@@ -38,11 +38,6 @@ FailedAttempt classify(const Error& error) {
   return {std::move(failure), Retry::elsewhere};
 }
 
-bool may_fail_over(const FailedAttempt& failed, bool reads) {
-  return failed.retry != FailedAttempt::Retry::never &&
-         (reads || !failed.failure.outcome_unknown());
-}
-
 bool suggests_cut_off(const Failure& failure) {
   const std::string& code = failure.code;
   return code == "quorum_not_met" || code == "no_leader" || code == "auth_unavailable" ||

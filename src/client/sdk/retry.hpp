@@ -38,9 +38,6 @@ FailedAttempt classify(const ErrorDocument& document);
 /// For an error of net::HttpClient.
 FailedAttempt classify(const Error& error);
 
-/// Whether another node may do better, and trying it cannot apply a write twice.
-bool may_fail_over(const FailedAttempt& failed, bool reads);
-
 /// The node may be cut off, so other connections to it are likely to fail as well.
 bool suggests_cut_off(const Failure& failure);
 

@@ -170,10 +170,9 @@ Result<client::Answer> Transport::try_node(const client::Endpoint& node, const R
 Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
   const std::vector<client::Endpoint> order = nodes();
   for (std::size_t tried = 0;;) {
-    Attempt last = attempt_with_grace(order[(first + tried) % order.size()], request);
-    if (++tried == order.size() || !last.failed ||
-        !may_fail_over(*last.failed, request.method == "GET"))
-      return answer_of(std::move(last.response));
+    Result<client::Answer> answer = try_node(order[(first + tried) % order.size()], request);
+    if (++tried == order.size() || !client::worth_another(answer, request.method == "GET"))
+      return answer;
   }
 }
 

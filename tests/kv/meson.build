@@ -56,6 +56,7 @@ suites += {'kv': [
     'read_quorum_test.cpp',
     'record_test.cpp',
     'repair/anti_entropy_test.cpp',
+    'repair/dot_journal_test.cpp',
     'repair/lag_test.cpp',
     'repair/forensics_test.cpp',
     'repair/ledger_test.cpp',

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t arcs = 4;
 
-cluster::View make_test_view(std::uint32_t arc_count, bool parted = false,
+cluster::View make_test_view(std::uint32_t level, std::uint32_t arc_count, bool parted = false,
                              cluster::Conflicts conflicts = cluster::Conflicts::siblings) {
   cluster::Settings settings;
   settings.cluster = 7;
@@ -26,9 +26,10 @@ cluster::View make_test_view(std::uint32_t arc_count, bool parted = false,
   for (const NodeId id : {source_a, source_b, joiner})
     settings.nodes.push_back({id, "n" + std::to_string(to_integer(id)),
                               "10.0.0." + std::to_string(to_integer(id)), 7070, 7170, "z", 1});
-  if (!parted) return cluster::first_view(settings);
   Result<cluster::State> state = cluster::found(settings);
   check(state.has_value());
+  state->feature_level = std::max(state->feature_level, level);
+  if (!parted) return cluster::view_of(*state);
   cluster::BucketProperties own = settings.defaults;
   own.own_family = own_arc1.n;
   state->buckets["bucket"].properties = own;
@@ -227,7 +228,7 @@ void TransferHost::settle() {
 
 Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)
     : scheduler(seed), network(scheduler, seed + 1) {
-  metadata_ = std::make_unique<cluster::FixedMetadata>(make_test_view(arcs));
+  metadata_ = std::make_unique<cluster::FixedMetadata>(make_test_view(level_, arcs));
   for (const NodeId id : {source_a, source_b, joiner}) {
     hosts_[id] = std::make_unique<TransferHost>(scheduler, network, *metadata_, id);
     hosts_[id]->limits.keys = keys_in_chunk;
@@ -236,14 +237,19 @@ Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)
   scheduler.run_for(std::chrono::seconds(1));
 }
 
-void Transfer::double_arcs() { metadata_->set(make_test_view(2 * arcs)); }
+void Transfer::set_feature_level(std::uint32_t level) {
+  level_ = level;
+  metadata_->set(make_test_view(level_, arcs));
+}
+
+void Transfer::double_arcs() { metadata_->set(make_test_view(level_, 2 * arcs)); }
 
 void Transfer::let_last_writer_win() {
-  metadata_->set(make_test_view(arcs, false, cluster::Conflicts::lww));
+  metadata_->set(make_test_view(level_, arcs, false, cluster::Conflicts::lww));
 }
 
 void Transfer::part_bucket() {
-  metadata_->set(make_test_view(arcs, true));
+  metadata_->set(make_test_view(level_, arcs, true));
   for (auto& [id, host] : hosts_) {
     host->fence.epoch = fence_epoch + 1;
     host->parted = true;

@@ -162,6 +162,8 @@ class Transfer {
   TransferHost& a() { return host(source_a); }
   TransferHost& b() { return host(source_b); }
   TransferHost& j() { return host(joiner); }
+  /// Before any other change of the cluster.
+  void set_feature_level(std::uint32_t level);
   /// From now on the cluster has twice as many arcs. The hosts do not know yet.
   void double_arcs();
   /// From now on "bucket" has replicas of its own, and whatever began before is refused.
@@ -173,6 +175,7 @@ class Transfer {
   sim::Network network;
 
  private:
+  std::uint32_t level_ = 1;
   std::unique_ptr<cluster::FixedMetadata> metadata_;
   std::map<NodeId, std::unique_ptr<TransferHost>> hosts_;
 };

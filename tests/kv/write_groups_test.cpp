@@ -1,7 +1,7 @@
 // The pure parts of the write pipeline: groups, bundles, coordinators and home loops.
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/replica/home_map.hpp"
+#include "kv/model/home_map.hpp"
 #include "kv/wire/bundle.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"

@@ -1,8 +1,8 @@
 // Single and batched writes take one path through a simulated cluster.
 #include "kv/coordinator/together.hpp"
 #include "kv/flow/statistics.hpp"
+#include "kv/model/home_map.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/replica/home_map.hpp"
 #include "kv/wire/bundle.hpp"
 #include "kv/wire/wire.hpp"
 #include "sim/run.hpp"

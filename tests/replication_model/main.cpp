@@ -1,5 +1,6 @@
 // Runs the experiments of the replication model (docs/internals/rules.md): the rules must hold, and
 // each weakened rule must produce its counterexample.
+#include "dot_journal.hpp"
 #include "search.hpp"
 
 #include <algorithm>
@@ -156,6 +157,7 @@ int run_all(std::span<char*> arguments) {
   int status = 0;
   for (const Experiment& experiment : options->named.empty() ? experiments : options->named)
     if (!run(experiment, *options)) status = 1;
+  if (options->named.empty() && !check_dot_journal()) status = 1;
   return status;
 }
 

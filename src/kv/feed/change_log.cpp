@@ -1,6 +1,7 @@
 #include "kv/feed/change_log.hpp"
 
 #include "kv/model/storage_key.hpp"
+#include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
@@ -14,7 +15,7 @@ class NewsReader {
  public:
   /// `left`: rows that may still be read.
   NewsReader(const ArcSnapshot& at, const ChangesOrder& order, std::size_t& left)
-      : at_(at), order_(order), left_(left) {}
+      : at_(at), order_(order), left_(left), log_(*at.db, at.arc, at.snapshot) {}
 
   Result<ArcNews> read(const DotSet& told) {
     const Result<DotSet> clock = clock_in(at_);
@@ -38,37 +39,29 @@ class NewsReader {
  private:
   /// Dots without a row are in `seen` and nowhere else: the log was trimmed, or never had them.
   Status look_up(const Interval& interval, ArcNews& news) {
-    engine::Range range{change_key(at_.arc, {interval.first_actor(), interval.first}),
-                        change_key(at_.arc, {interval.actor, interval.last}) + '\0'};
-    engine::ReadOptions options;
-    options.snapshot = at_.snapshot.get();
-    const auto rows = at_.db->scan(changes_table, std::move(range), options);
     Interval rest = interval;  // behind the last row
-    for (rows->seek_to_first(); rows->valid(); rows->next()) {
-      if (left_ == 0) {
-        news.more = true;
-        return {};
-      }
+    const Status read = log_.read(interval, [&](const Dot& dot, std::string_view data_key) {
+      news.more = left_ == 0;
+      if (news.more) return false;
       --left_;
-      const Result<ChangeKey> change = parse_change_key(rows->key());
-      if (!change) return change.error();
-      (is_ours(rows->value()) ? keys_[std::string(rows->value())] : news.others).add(change->dot);
+      (is_ours(data_key) ? keys_[std::string(data_key)] : news.others).add(dot);
       // What lies between two rows has none.
       if (interval.closed()) {
-        news.seen.add(change->dot);
+        news.seen.add(dot);
       } else {
-        news.seen.add(Interval{interval.actor, rest.first, change->dot.counter});
-        rest.first = change->dot.counter + 1;
+        news.seen.add(Interval{interval.actor, rest.first, dot.counter});
+        rest.first = dot.counter + 1;
       }
-    }
-    if (rest.first > rest.last) return rows->status();
+      return true;
+    });
+    if (news.more || rest.first > rest.last) return read;
     news.seen.add(rest);
     // A boot that was closed counts as seen to its end: most of that never was.
     if (rest.last == counter_max) {
       news.others.add(rest);
       news.ended = true;
     }
-    return rows->status();
+    return read;
   }
 
   /// An empty row is of a key in the other half of what was one arc.
@@ -81,6 +74,7 @@ class NewsReader {
   const ArcSnapshot& at_;
   const ChangesOrder& order_;
   std::size_t& left_;
+  DotLogReader log_;
   std::map<std::string, DotSet> keys_;
 };
 

@@ -1,6 +1,9 @@
 #include "kv/repair/anti_entropy.hpp"
 
+#include "kv/repair/arc_status.hpp"
+#include "kv/repair/dot_log.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -22,22 +25,17 @@ constexpr int catch_up_speed = 4;
 /// A node takes closed boots in within a round. One that has just started and still lacks them
 /// after this has lost a part of their writes.
 constexpr Duration closing_time_at_start = 3s;
-
-std::vector<NodeId> without(std::span<const NodeId> nodes, NodeId self) {
-  std::vector<NodeId> others(nodes.begin(), nodes.end());
-  std::erase(others, self);
-  return others;
-}
-
-void add_new(std::vector<NodeId>& nodes, std::span<const NodeId> more, NodeId self) {
-  for (const NodeId node : more)
-    if (node != self && std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
-}
+constexpr Duration level_poll_interval = 100ms;
+/// For the notes on a key. The log of an arc is this long only while an owner is away.
+constexpr LoggedLimits noted_writes{100'000, 100};
 
 }  // namespace
 
 AntiEntropy::AntiEntropy(Parts parts)
     : parts_(std::move(parts)),
+      arcs_(parts_.home.state(), parts_.self),
+      trimmer_(parts_, arcs_),
+      boots_(parts_, arcs_),
       timer_(parts_.loop.clock().make_timer()),
       nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
 
@@ -45,7 +43,8 @@ AntiEntropy::~AntiEntropy() = default;
 
 void AntiEntropy::begin_catch_up() {
   look_at_ring();
-  for (const auto& [peer, arcs] : shared_) startup_lag_.look(peer, arcs, parts_.loop.clock().now());
+  for (const auto& [peer, arcs] : arcs_.by_peer())
+    startup_lag_.look(peer, arcs, parts_.loop.clock().now());
   startup_lag_.publish();
 }
 
@@ -65,6 +64,8 @@ void AntiEntropy::start() {
 
 Task<void> AntiEntropy::close() {
   closing_ = true;
+  trimmer_.stop();
+  boots_.stop();
   timer_->wake();
   co_await nursery_.close();
 }
@@ -75,8 +76,8 @@ Task<void> AntiEntropy::run() {
       look_at_ring();
       compare_all();
       begin_pulls();
-      if (!std::exchange(keeping_logs_, true)) nursery_.spawn(keep_logs());
-      if (!std::exchange(closing_boots_, true)) nursery_.spawn(close_boots());
+      trimmer_.start_round(nursery_);
+      boots_.start_round(nursery_);
     }
     const Duration pause = parts_.limits.interval / (catching_up() ? catch_up_speed : 1);
     co_await timer_->wait_until(parts_.loop.clock().now() + pause);
@@ -85,39 +86,17 @@ Task<void> AntiEntropy::run() {
 
 // Who owns what, anew whenever the cluster changed.
 void AntiEntropy::look_at_ring() {
-  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (view == view_) return;
-  view_ = view;
-  closed_at_ = 0;  // there may be arcs that came with clocks of before the closing
-  owners_.clear();
-  shared_.clear();
-  const std::vector<unsigned> families = view->families();
-  const std::uint32_t arc_count = view->ring().arc_count();
-  for (ring::Arc arc = 0; arc < arc_count; ++arc) {
-    for (const unsigned n : families) {
-      const ArcId id{arc, n, arc_count};
-      if (!parts_.home.state().at_home(id)) continue;
-      const cluster::Replicas replicas = view->replicas(arc, n);
-      // Who does not count for reads yet has not got all of the arc: the mover sees to it.
-      if (std::ranges::find(replicas.reads, parts_.self) == replicas.reads.end()) continue;
-      Owners& owners = owners_[id];
-      owners.readers = owners.others = without(replicas.reads, parts_.self);
-      add_new(owners.others, replicas.writes, parts_.self);
-      add_new(owners.others, replicas.joint, parts_.self);
-      for (const NodeId reader : owners.readers) shared_[reader].push_back(id);
-      ledgers_[id].keep(owners.readers);
-    }
-  }
-  std::erase_if(ledgers_, [&](const auto& entry) { return !owners_.contains(entry.first); });
-  lag_.keep(shared_);
-  startup_lag_.keep(shared_);
+  if (!arcs_.follow(parts_.metadata.view())) return;
+  boots_.ring_changed();
+  lag_.keep(arcs_.by_peer());
+  startup_lag_.keep(arcs_.by_peer());
   startup_lag_.publish();
 }
 
 void AntiEntropy::compare_all() {
-  for (const auto& [peer, arcs] : shared_) lag_.look(peer, arcs, parts_.loop.clock().now());
+  for (const auto& [peer, arcs] : arcs_.by_peer()) lag_.look(peer, arcs, parts_.loop.clock().now());
   lag_.publish();
-  for (const auto& [peer, arcs] : shared_) {
+  for (const auto& [peer, arcs] : arcs_.by_peer()) {
     if (!parts_.loop.peers().reachable(peer)) {
       miss(peer);
     } else if (comparing_.insert(peer).second) {
@@ -127,7 +106,7 @@ void AntiEntropy::compare_all() {
 }
 
 std::vector<ArcId> AntiEntropy::next_arcs(NodeId peer) {
-  const std::vector<ArcId>& shared = shared_.at(peer);
+  const std::vector<ArcId>& shared = arcs_.by_peer().at(peer);
   if (shared.size() <= parts_.limits.marks) return shared;
   std::vector<ArcId> arcs;
   std::size_t& turn = turn_[peer];
@@ -140,9 +119,10 @@ std::vector<ArcId> AntiEntropy::next_arcs(NodeId peer) {
 Task<void> AntiEntropy::compare(NodeId peer, std::vector<ArcId> arcs) {
   const auto times = static_cast<Duration::rep>(arcs.size() / compared_at_once + 1);
   const Duration pause = catching_up() ? Duration() : parts_.limits.interval * 3 / 4 / times;
-  const std::shared_ptr<const cluster::View> view = view_;
+  const std::shared_ptr<const cluster::View> view = arcs_.view();
   bool answered = true;
-  for (auto next = arcs.begin(); next != arcs.end() && answered && !closing_ && view == view_;) {
+  for (auto next = arcs.begin();
+       next != arcs.end() && answered && !closing_ && view == arcs_.view();) {
     if (next != arcs.begin())
       co_await sleep_until(parts_.loop.clock(), parts_.loop.clock().now() + pause);
     const auto end = next + std::min<std::ptrdiff_t>(compared_at_once, arcs.end() - next);
@@ -162,7 +142,7 @@ Task<void> AntiEntropy::compare(NodeId peer, std::vector<ArcId> arcs) {
 Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
   std::vector<ArcClock> sent;
   CompareOrder order;
-  order.arc_count = view_->ring().arc_count();
+  order.arc_count = arcs_.view()->ring().arc_count();
   for (const ArcId arc : arcs) {
     Result<DotSet> clock = parts_.home.streams().visible_clock(arc);
     if (!clock) continue;
@@ -179,26 +159,22 @@ Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
   co_return true;
 }
 
-bool AntiEntropy::reads_there(ArcId arc, NodeId node) const {
-  const auto owners = owners_.find(arc);
-  return owners != owners_.end() && std::ranges::count(owners->second.readers, node) > 0;
-}
-
 void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, Compared compared) {
   const Instant now = parts_.loop.clock().now();
   const WallTime wall = parts_.loop.clock().wall();
   std::map<ArcId, DotSet> different;
   for (ArcClock& theirs : compared.different) different[theirs.arc] = std::move(theirs.clock);
   for (ArcClock& own : sent) {
-    const auto ledger = ledgers_.find(own.arc);
-    if (ledger == ledgers_.end() || !reads_there(own.arc, peer)) continue;  // the ring has changed
+    OwnedArc* const owned = arcs_.find(own.arc);
+    // The ring may have changed.
+    if (owned == nullptr || std::ranges::count(owned->readers, peer) == 0) continue;
     // What came in since is not missing.
     const Result<DotSet> mine = parts_.home.streams().visible_clock(own.arc);
     if (!mine) continue;
     const auto theirs = different.find(own.arc);
     DotSet seen = theirs != different.end() ? std::move(theirs->second) : std::move(own.clock);
-    ledger->second.compared(peer, std::move(seen), *mine, now, wall);
-    OwnerRecord& record = ledger->second.peers[peer];
+    owned->ledger.compared(peer, std::move(seen), *mine, now, wall);
+    OwnerRecord& record = owned->ledger.peers[peer];
     record.asked = asked;
     lag_.compared(peer, own.arc, record.here, now);
     // Writes of closed boots are not in `here`, and a disk that was rolled back may lack them too.
@@ -211,8 +187,8 @@ void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, C
 // Nobody answers: what it is known to lack grows, and others bring what it had.
 void AntiEntropy::miss(NodeId peer) {
   const Instant now = parts_.loop.clock().now();
-  for (const ArcId arc : shared_.at(peer)) {
-    ArcLedger& ledger = ledgers_[arc];
+  for (const ArcId arc : arcs_.by_peer().at(peer)) {
+    ArcLedger& ledger = arcs_.find(arc)->ledger;
     const auto record = ledger.peers.find(peer);
     const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
     if (record != ledger.peers.end() && mine) record->second.update(*mine, now);
@@ -226,7 +202,8 @@ std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() const {
   const bool hints_come = parts_.arrivals != nullptr && parts_.arrivals->suffice(now);
   const Duration grace = hints_come ? parts_.limits.grace_for_hints : parts_.limits.grace;
   std::vector<DuePull> due;
-  for (const auto& [arc, ledger] : ledgers_) {
+  for (const auto& [arc, owned] : arcs_.all()) {
+    const ArcLedger& ledger = owned.ledger;
     if (now < ledger.rests_until) continue;
     const Duration closing =
         startup_lag_.behind(arc, reachable) ? closing_time_at_start : ArcLedger::closing_time;
@@ -244,9 +221,9 @@ void AntiEntropy::begin_pulls() {
     if (closing_ || paused_ || pulling_.size() >= parts_.limits.pulls) return;
     if (pulling_.insert(arc).second) nursery_.spawn(pull(arc, source, false));
   }
-  for (auto& [arc, sources] : rests_wanted_) {
+  for (auto& [arc, sources] : boots_.rests_wanted()) {
     if (closing_ || paused_ || pulling_.size() >= parts_.limits.pulls) return;
-    if (sources.empty() || !ledgers_.contains(arc) || !pulling_.insert(arc).second) continue;
+    if (sources.empty() || arcs_.find(arc) == nullptr || !pulling_.insert(arc).second) continue;
     nursery_.spawn(pull(arc, sources.back(), true));
     sources.pop_back();
   }
@@ -256,25 +233,27 @@ Task<void> AntiEntropy::pull(ArcId arc, NodeId source, bool with_rests) {
   PullOrder order;
   order.arc = arc;
   order.source = source;
-  order.epoch = view_->changed_at(arc.arc);
+  order.epoch = arcs_.view()->changed_at(arc.arc);
   const Instant began = parts_.loop.clock().now();
   order.deadline = began + pull_time;
-  order.may_stream = ledgers_[arc].peers[source].log_is_cut;
+  if (OwnedArc* const owned = arcs_.find(arc))
+    order.may_stream = owned->ledger.peers[source].log_is_cut;
   order.with_rests = with_rests;
   const bool streamed = order.may_stream;
   bool source_failed = false;
   const Result<Pulled> pulled = co_await parts_.receiver.pull(std::move(order), &source_failed);
   pulling_.erase(arc);
-  const auto ledger = ledgers_.find(arc);
-  if (ledger == ledgers_.end() || !ledger->second.peers.contains(source)) co_return;
-  OwnerRecord& record = ledger->second.peers[source];
+  OwnedArc* const owned = arcs_.find(arc);
+  if (owned == nullptr || !owned->ledger.peers.contains(source)) co_return;
+  ArcLedger& ledger = owned->ledger;
+  OwnerRecord& record = ledger.peers[source];
   if (!pulled) {
     const Instant now = parts_.loop.clock().now();
-    (source_failed ? record.failed : ledger->second.failed_here) = now;
-    if (!source_failed) ledger->second.rests_until = now + rest_after(pulled.error(), now - began);
+    (source_failed ? record.failed : ledger.failed_here) = now;
+    if (!source_failed) ledger.rests_until = now + rest_after(pulled.error(), now - began);
     co_return;  // tried again after the next look
   }
-  record.failed = ledger->second.failed_here = Instant();
+  record.failed = ledger.failed_here = Instant();
   keys_repaired_ += pulled->keys;
   if (parts_.statistics != nullptr) {
     parts_.statistics->differing_keys.add(pulled->keys);
@@ -288,13 +267,99 @@ Task<void> AntiEntropy::pull(ArcId arc, NodeId source, bool with_rests) {
   begin_pulls();
 }
 
+void AntiEntropy::pause(bool paused) {
+  paused_ = paused;
+  trimmer_.pause(paused);
+}
+
 void AntiEntropy::hurry(std::optional<ring::Arc> arc) {
-  for (auto& [id, ledger] : ledgers_) {
+  for (auto& [id, owned] : arcs_.all()) {
     if (arc && id.arc != *arc) continue;
-    ledger.rests_until = Instant();
-    for (auto& [peer, record] : ledger.peers) record.urgent = true;
+    owned.ledger.rests_until = Instant();
+    for (auto& [peer, record] : owned.ledger.peers) record.urgent = true;
   }
   timer_->wake();
+}
+
+Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::stop_token stop) {
+  Clock& clock = parts_.loop.clock();
+  const Instant since = clock.now();
+  std::shared_ptr<const cluster::View> at;
+  std::vector<ArcClock> had;
+  while (true) {
+    look_at_ring();
+    // Other arcs, or other owners.
+    if (at != arcs_.view()) had = clocks_shared_with(peer);
+    at = arcs_.view();
+    Lacking now = lacking(peer, had, since);
+    if (now == Lacking() || closing_ || stop.stop_requested() || clock.now() >= deadline)
+      co_return now;
+    if (!now.away && arcs_.by_peer().contains(peer) && comparing_.insert(peer).second)
+      nursery_.spawn(compare(peer, next_arcs(peer)));
+    co_await sleep_until(clock, std::min(deadline, clock.now() + level_poll_interval));
+  }
+}
+
+std::vector<ArcClock> AntiEntropy::clocks_shared_with(NodeId peer) const {
+  std::vector<ArcClock> clocks;
+  const auto shared = arcs_.by_peer().find(peer);
+  if (shared == arcs_.by_peer().end()) return clocks;
+  for (const ArcId arc : shared->second)
+    if (Result<DotSet> mine = parts_.home.streams().visible_clock(arc))
+      clocks.push_back({arc, std::move(*mine)});
+  return clocks;
+}
+
+// What it had before a comparison that began earlier it may have lost since, with its disk.
+Lacking AntiEntropy::lacking(NodeId peer, const std::vector<ArcClock>& had, Instant since) const {
+  Lacking lacking;
+  lacking.away = !parts_.loop.peers().reachable(peer);
+  for (const auto& [arc, clock] : had) {
+    const auto owned = arcs_.all().find(arc);
+    if (owned == arcs_.all().end()) continue;
+    const auto record = owned->second.ledger.peers.find(peer);
+    const bool compared = record != owned->second.ledger.peers.end();
+    if (compared) lacking.writes += record->second.lacks(clock);
+    if (!compared || record->second.asked < since) ++lacking.unknown;
+  }
+  for (const ArcId arc : arcs_.left(*arcs_.view()))
+    if (arcs_.view()->replicas(arc.arc, arc.n).contains(peer)) ++lacking.unknown;
+  return lacking;
+}
+
+Task<Result<KeyNotes>> AntiEntropy::notes(NotesOrder order) {
+  KeyNotes notes;
+  notes.last_repair = parts_.home.state().repaired.last(order.data_key);
+  notes.repairs_since = parts_.home.state().repaired.since();
+  auto work = [&db = parts_.db, order = std::move(order)] {
+    return logged_writes(db, order.arc, order.data_key, noted_writes);
+  };
+  auto reading = on_lane<LoggedWrites>(parts_.lane, std::move(work));
+  Result<LoggedWrites> found = co_await std::move(reading);
+  if (!found) co_return found.error();
+  notes.logged = std::move(found->dots);
+  notes.log_read = found->all;
+  co_return notes;
+}
+
+Task<Result<Agreement>> AntiEntropy::agree(DotSet boots) {
+  look_at_ring();
+  co_return co_await boots_.agree(std::move(boots));
+}
+
+Task<Result<OldNames>> AntiEntropy::old_names(OldNamesOrder order) {
+  auto work = [&db = parts_.db, order = std::move(order)] { return look_for(db, order); };
+  auto looking = on_lane<OldNames>(parts_.lane, std::move(work));
+  co_return co_await std::move(looking);
+}
+
+RepairStatus AntiEntropy::status(bool all_arcs) const {
+  RepairStatus status = status_of_arcs(parts_, arcs_, started_, all_arcs);
+  status.paused = paused_;
+  status.rounds = rounds_;
+  status.keys_repaired = keys_repaired_;
+  status.arcs_streamed = arcs_streamed_;
+  return status;
 }
 
 }  // namespace ouro::kv

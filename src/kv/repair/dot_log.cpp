@@ -1,6 +1,7 @@
 #include "kv/repair/dot_log.hpp"
 
 #include "kv/model/object.hpp"
+#include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>
@@ -62,21 +63,15 @@ Result<LoggedRows> logged_rows(engine::Db& db, ArcId arc, const DotSet& dots,
 Result<LoggedWrites> logged_writes(engine::Db& db, ArcId arc, std::string_view data_key,
                                    LoggedLimits limits) {
   LoggedWrites found;
-  const std::string prefix = change_prefix(arc);
-  const auto rows = db.scan(changes_table, {prefix, prefix_end(prefix)});
   std::size_t read = 0, writes = 0;
-  for (rows->seek_to_first(); rows->valid(); rows->next(), ++read) {
-    if (read == limits.rows || writes == limits.dots) {
-      found.all = false;
-      return found;
-    }
-    if (rows->value() != data_key) continue;
-    const Result<ChangeKey> change = parse_change_key(rows->key());
-    if (!change) return change.error();
-    found.dots.add(change->dot);
+  const Status status = DotLogReader(db, arc).read_all([&](const Dot& dot, std::string_view key) {
+    found.all = read++ < limits.rows && writes < limits.dots;
+    if (!found.all || key != data_key) return found.all;
+    found.dots.add(dot);
     ++writes;
-  }
-  if (const Status status = rows->status(); !status) return status.error();
+    return true;
+  });
+  if (!status) return status.error();
   return found;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
@@ -268,18 +269,16 @@ Status ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<Arc
     for (const ArcId part : parts)
       batch.put(changes_table, change_key(part, dot), now == part ? data_key : std::string_view());
   };
-  const std::string prefix = change_prefix(from);
-  const auto rows = parts_.db.scan(changes_table, {prefix, prefix_end(prefix)});
   std::size_t count = 0;
-  for (rows->seek_to_first(); rows->valid() && count < rows_max; rows->next(), ++count) {
-    const Result<ChangeKey> change = parse_change_key(rows->key());
-    if (!change) return change.error();
-    copy(change->dot, rows->value());
-  }
+  const Status read =
+      DotLogReader(parts_.db, from).read_all([&](const Dot& dot, std::string_view data_key) {
+        copy(dot, data_key);
+        return ++count < rows_max;
+      });
   for (const auto& [name, state] : state_.keys)  // on their way there
     if (state.arc == from)
       for (const Dot& dot : state.on_its_way) copy(dot, name);
-  return rows->status();
+  return read;
 }
 
 /// What is being removed here is removed with all who part: nobody else knows of their share.

@@ -215,6 +215,10 @@ Task<Status> ArcUpkeep::finish_halving(Lane& lane) {
       }
       husk.seen = husk.durable = DotSet();
     }
+    if (!committer_.journal().held(*whole).empty()) {
+      const Status indexed = co_await committer_.journal().index_all(lane);
+      if (!indexed) co_return indexed;
+    }
     const Status moved = co_await move_log(parts_.db, lane, *whole);
     if (!moved) co_return moved;
     std::erase(state_.halved, *whole);

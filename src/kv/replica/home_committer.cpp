@@ -100,6 +100,7 @@ Status HomeCommitter::submit(Changes changes, engine::Durability durability,
     });
   state_.reserved = std::max(state_.reserved, reserve);
   commit->number = ++state_.commits;
+  journal_.queued(commit->changes);
   for (Changed& change : commit->changes.all()) {
     install(change);
     ArcState& arc = state_.arcs[change.arc];
@@ -187,7 +188,7 @@ Task<Status> HomeCommitter::sync(std::vector<ArcId> arcs) {
   co_return Status();
 }
 
-engine::Batch HomeCommitter::batch_of(const Changes& changes) const {
+engine::Batch HomeCommitter::batch_of(const Changes& changes) {
   // The rows beside a value, and the largest value that a batch copies.
   constexpr std::size_t usual_rows_size = 256, copied_size_max = 2048;
   std::size_t size = 0;
@@ -200,9 +201,8 @@ engine::Batch HomeCommitter::batch_of(const Changes& changes) const {
     if (change.newest)
       batch.put(clocks_table, clock_key(change.arc),
                 encode_clock(change.draft.seen, state_.arcs[change.arc].parted));
-    for (const Dot& dot : change.draft.learned)
-      batch.put(changes_table, change_key(change.arc, dot), change.key->first);
   }
+  journal_.write(batch, changes);
   return batch;
 }
 

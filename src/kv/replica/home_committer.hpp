@@ -3,6 +3,7 @@
 
 #include "base/function.hpp"
 #include "engine/db.hpp"
+#include "kv/replica/dot_journal.hpp"
 #include "kv/replica/home_state.hpp"
 #include "kv/storage/known_places.hpp"
 #include "runtime/mailbox.hpp"
@@ -22,7 +23,10 @@ class HomeCommitter {
   using Changes = HomeState::Changes;
 
   explicit HomeCommitter(HomeState& state)
-      : state_(state), parts_(state.parts), turn_end_(parts_.clock.make_timer()) {}
+      : state_(state),
+        parts_(state.parts),
+        journal_(parts_),
+        turn_end_(parts_.clock.make_timer()) {}
 
   /// Queues `changes`, which were decided without suspending since, and installs them. `done` is
   /// called on `executor`, the home loop; an error there leaves the outcome unknown. If this
@@ -49,6 +53,8 @@ class HomeCommitter {
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }
 
+  DotJournal& journal() { return journal_; }
+
  private:
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
@@ -57,7 +63,7 @@ class HomeCommitter {
   using Changed = HomeState::Changed;
   struct Commit;
 
-  engine::Batch batch_of(const Changes& changes) const;
+  engine::Batch batch_of(const Changes& changes);
   Stamp reserve_stamps(engine::Batch& batch) const;
   void install(Changed& change);
   void installed(const Changed& change, bool durable);
@@ -65,6 +71,7 @@ class HomeCommitter {
 
   HomeState& state_;
   const HomeParts& parts_;
+  DotJournal journal_;
   KnownPlaces places_;  // where buckets have keys on this disk
   std::unique_ptr<Timer> turn_end_;
   bool start_scheduled_ = false;

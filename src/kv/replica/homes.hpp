@@ -1,7 +1,7 @@
 // The way from any event loop of a node to the home loop of an arc.
 #pragma once
 
-#include "kv/replica/home_map.hpp"
+#include "kv/model/home_map.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/replica/lag.hpp"
 #include "runtime/nursery.hpp"

@@ -292,6 +292,7 @@ Task<Status> StreamMerger::begin_drop(ArcId id) {
     co_return Error{ErrorCode::invalid_argument,
                     named(id) + " cannot be removed: this node may still receive writes for it"};
   arc.dropping = true;
+  committer_.journal().forget(id);
   // The clock goes before the first object: what a crash leaves has no clock that claims more.
   engine::Batch batch;
   batch.remove(clocks_table, clock_key(id));

@@ -1,6 +1,7 @@
 #include "kv/storage/halving.hpp"
 
 #include "kv/flow/committed.hpp"
+#include "kv/storage/journal_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -200,6 +201,8 @@ Task<Status> move_log(engine::Db& db, Lane& lane, ArcId whole) {
 }
 
 Task<Result<unsigned>> cut_stored_arcs(engine::Db& db, Lane& lane, unsigned bits) {
+  // A node with a full disk must start. Without these entries, other owners stream the arcs.
+  static_cast<void>(co_await recover_journals(db, lane));
   auto measure = [&db, bits] { return finest(db, bits); };
   auto measuring = on_lane<unsigned>(lane, std::move(measure));
   const Result<unsigned> found = co_await std::move(measuring);

@@ -4,6 +4,7 @@
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/stretches.hpp"
+#include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>
@@ -31,8 +32,6 @@ engine::Range from(const ArcSnapshot& at, const std::string& start) {
   if (start > range.start) range.start = start;
   return range;
 }
-
-std::string after(std::string_view key) { return std::string(key) + '\0'; }
 
 /// What this replica's own streams have passed over from a key on, and its clock does not say yet.
 struct Beyond {
@@ -83,22 +82,21 @@ Result<std::string> record_with_passed(const ArcSnapshot& at, const std::string&
 }
 
 /// The keys of the dots of one interval; false if the log has not got them all.
-Result<bool> find_logged(const ArcSnapshot& at, const Interval& interval, Difference& difference) {
-  const std::string last = change_key(at.arc, {interval.actor, interval.last});
-  const engine::Range range{change_key(at.arc, {interval.actor, interval.first}), after(last)};
-  const auto rows = at.db->scan(changes_table, range, reading(at));
+Result<bool> find_logged(const ArcSnapshot& at, DotLogReader& log, const Interval& interval,
+                         Difference& difference) {
   std::uint64_t next = interval.first;
-  for (rows->seek_to_first(); rows->valid(); rows->next(), ++next) {
-    const Result<ChangeKey> change = parse_change_key(rows->key());
-    if (!change) return change.error();
-    if (change->dot.counter != next) return false;
+  Result<bool> ours = false;
+  const Status read = log.read(interval, [&](const Dot& dot, std::string_view data_key) {
+    if (dot.counter != next) return false;
     // Of a key that is counted elsewhere since only the dot is of interest.
-    const Result<bool> ours =
-        rows->value().empty() ? Result<bool>(false) : belongs(at, rows->value());
-    if (!ours) return ours.error();
-    difference[*ours ? std::string(rows->value()) : std::string()].add(change->dot);
-  }
-  if (const Status status = rows->status(); !status) return status.error();
+    ours = data_key.empty() ? Result<bool>(false) : belongs(at, data_key);
+    if (!ours) return false;
+    difference[*ours ? std::string(data_key) : std::string()].add(dot);
+    ++next;
+    return true;
+  });
+  if (!read) return read.error();
+  if (!ours) return ours.error();
   return next == interval.last + 1;
 }
 
@@ -190,8 +188,9 @@ Result<std::optional<Difference>> find_difference(const ArcSnapshot& at, const D
                                                   const ScanLimits& limits) {
   if (missing.dot_count() > limits.difference_dots) return std::optional<Difference>();
   Difference difference;
+  DotLogReader log(*at.db, at.arc, at.snapshot);
   for (const Interval& interval : missing.intervals()) {
-    const Result<bool> whole = find_logged(at, interval, difference);
+    const Result<bool> whole = find_logged(at, log, interval, difference);
     if (!whole) return whole.error();
     if (!*whole) return std::optional<Difference>();
   }

@@ -1,6 +1,7 @@
-// How anti-entropy keeps the dot log small.
+#include "kv/repair/dot_log_trimmer.hpp"
+
 #include "kv/flow/committed.hpp"
-#include "kv/repair/anti_entropy.hpp"
+#include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
@@ -18,6 +19,9 @@ constexpr std::size_t rows_dated = 64;
 /// Who was compared within this is there, and fetches what it lacks.
 constexpr Duration present_within = std::chrono::seconds(10);
 
+/// Owners normally confirm a write within two comparisons. After so many, it gets its own row.
+constexpr int journal_intervals = 4;
+
 /// Twice as many for each second that the round over all arcs has taken: it must come to an end
 /// also where much has piled up, or each batch waits long.
 std::size_t rows_to_trim(Duration round) {
@@ -32,40 +36,71 @@ Task<Status> remove_rows(engine::Db& db, ArcId arc, const std::vector<LoggedRow>
   return committed(db, std::move(batch), engine::Durability::memory);
 }
 
+/// Those of the measured dots that every recently compared owner has.
+DotSet held_by_present_owners(const ArcLedger& ledger, Instant now) {
+  std::vector<NodeId> present;
+  for (const auto& [node, record] : ledger.peers)
+    if (now - record.compared <= present_within) present.push_back(node);
+  return ledger.common(ledger.measured, present);
+}
+
 }  // namespace
 
-Task<void> AntiEntropy::keep_logs() {
+void DotLogTrimmer::start_round(Nursery& nursery) {
+  if (!std::exchange(retiring_, true)) nursery.spawn(retire_journal());
+  if (!std::exchange(keeping_, true)) nursery.spawn(keep_logs());
+}
+
+Task<void> DotLogTrimmer::retire_journal() {
+  std::map<unsigned, bool> watched;
+  for (const unsigned family : arcs_.view()->families())
+    watched[family] = arcs_.view()->watches(family);
+  DotJournal::Obsolete obsolete = [&](ArcId arc, const DotSet& dots) {
+    const OwnedArc* const owned = arcs_.find(arc);
+    return owned == nullptr || watched[arc.n] ? DotSet()
+                                              : owned->ledger.common(dots, owned->others);
+  };
+  Task<Status> retiring = parts_.home.committer().journal().retire(
+      parts_.lane, journal_intervals * parts_.limits.interval, std::move(obsolete));
+  // After an error the next round continues.
+  static_cast<void>(co_await std::move(retiring));
+  retiring_ = false;
+}
+
+Task<void> DotLogTrimmer::keep_logs() {
   keeping_since_ = parts_.loop.clock().now();
-  std::vector<ArcId> arcs;
-  for (const auto& [arc, ledger] : ledgers_) arcs.push_back(arc);
+  const std::vector<ArcId> arcs = arcs_.ids();
   for (const ArcId arc : arcs) {
-    if (closing_ || paused_) break;
+    if (stopping_ || paused_) break;
     // Of an arc that was just cut in two a part of the log is still on its way.
-    if (!ledgers_.contains(arc) || !parts_.home.state().log_is_whole(arc)) continue;
+    if (arcs_.find(arc) == nullptr || !parts_.home.state().log_is_whole(arc)) continue;
     // A disk that fails says so to reads and writes; the next look tries again.
     static_cast<void>(co_await keep_log(arc));
   }
   co_await cut_logs();
-  keeping_logs_ = false;
+  keeping_ = false;
 }
 
 // Rows go once all owners have what they tell, and all who are about to be owners; those of watched
 // buckets a while later.
-Task<Status> AntiEntropy::keep_log(ArcId arc) {
-  ArcLedger& ledger = ledgers_[arc];
+Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
+  OwnedArc& owned = *arcs_.find(arc);
+  ArcLedger& ledger = owned.ledger;
   const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
   if (!mine) co_return mine.error();
-  const DotSet kept = mine->difference(ledger.trimmed);
+  DotSet kept = mine->difference(ledger.trimmed);
   const Instant now = parts_.loop.clock().now();
   const bool due = now - ledger.looked_at_log >= parts_.limits.log_interval ||
                    kept.dot_count() >= ledger.log_rows + parts_.limits.log_rows;
   if (kept.empty() || !due) co_return Status();
   ledger.looked_at_log = now;
-  DotSet everywhere = ledger.common(kept, owners_.at(arc).others);
+  // Their rows may still come, and would then be neither counted nor trimmed.
+  kept.subtract(parts_.home.committer().journal().held(arc));
+  DotSet everywhere = ledger.common(kept, owned.others);
   everywhere = retention_.free(arc, everywhere, *parts_.metadata.view(), now);
   const Status trimmed = co_await trim(arc, std::move(everywhere));
-  if (!trimmed || !ledgers_.contains(arc)) co_return trimmed;
-  const ArcLedger& after = ledgers_[arc];
+  if (!trimmed || arcs_.find(arc) == nullptr) co_return trimmed;
+  const ArcLedger& after = arcs_.find(arc)->ledger;
   const Status measured =
       co_await measure(arc, kept.difference(after.trimmed).difference(after.measured));
   if (!measured) co_return measured;
@@ -75,9 +110,9 @@ Task<Status> AntiEntropy::keep_log(ArcId arc) {
 // Not at the governor's pace: this must keep up with clients' writes, and would take from repairs
 // the more the more is written. In small batches instead, for those writes wait behind each, on
 // all owners at the same moment.
-Task<Status> AntiEntropy::trim(ArcId arc, DotSet dots) {
+Task<Status> DotLogTrimmer::trim(ArcId arc, DotSet dots) {
   Clock& clock = parts_.loop.clock();
-  while (!dots.empty() && !closing_) {
+  while (!dots.empty() && !stopping_) {
     const std::size_t rows = rows_to_trim(clock.now() - keeping_since_);
     auto work = [&db = parts_.db, arc, dots, rows] { return logged_rows(db, arc, dots, rows); };
     auto looking = on_lane<LoggedRows>(parts_.lane, std::move(work));
@@ -89,34 +124,36 @@ Task<Status> AntiEntropy::trim(ArcId arc, DotSet dots) {
       if (parts_.statistics != nullptr) parts_.statistics->dots_trimmed.add(found->rows.size());
       co_await sleep_until(clock, clock.now() + between_trims);
     }
-    const auto ledger = ledgers_.find(arc);
-    if (ledger == ledgers_.end()) break;
+    OwnedArc* const owned = arcs_.find(arc);
+    if (owned == nullptr) break;
+    ArcLedger& ledger = owned->ledger;
     for (const LoggedRow& row : found->rows) {
-      if (!ledger->second.measured.contains(row.dot)) continue;
+      if (!ledger.measured.contains(row.dot)) continue;
       // Rows of an arc that was cut in two may have become smaller since they were counted.
-      ledger->second.log_rows -= std::min<std::uint64_t>(ledger->second.log_rows, 1);
-      ledger->second.log_bytes -= std::min<std::uint64_t>(ledger->second.log_bytes, row.bytes);
+      ledger.log_rows -= std::min<std::uint64_t>(ledger.log_rows, 1);
+      ledger.log_bytes -= std::min<std::uint64_t>(ledger.log_bytes, row.bytes);
     }
     const DotSet done = dots.difference(found->rest);
-    ledger->second.trimmed.add(done);
-    ledger->second.measured.subtract(done);
-    if (ledger->second.measured.empty()) ledger->second.log_rows = ledger->second.log_bytes = 0;
+    ledger.trimmed.add(done);
+    ledger.measured.subtract(done);
+    if (ledger.measured.empty()) ledger.log_rows = ledger.log_bytes = 0;
     dots = std::move(found->rest);
   }
   co_return Status();
 }
 
-Task<Status> AntiEntropy::measure(ArcId arc, DotSet dots) {
-  while (!dots.empty() && !closing_) {
+Task<Status> DotLogTrimmer::measure(ArcId arc, DotSet dots) {
+  while (!dots.empty() && !stopping_) {
     auto work = [&db = parts_.db, arc, dots] { return logged_rows(db, arc, dots, rows_at_once); };
     auto looking = on_lane<LoggedRows>(parts_.lane, std::move(work));
     Result<LoggedRows> found = co_await std::move(looking);
     if (!found) co_return found.error();
-    const auto ledger = ledgers_.find(arc);
-    if (ledger == ledgers_.end()) break;
-    ledger->second.log_rows += found->rows.size();
-    for (const LoggedRow& row : found->rows) ledger->second.log_bytes += row.bytes;
-    ledger->second.measured.add(dots.difference(found->rest));
+    OwnedArc* const owned = arcs_.find(arc);
+    if (owned == nullptr) break;
+    ArcLedger& ledger = owned->ledger;
+    ledger.log_rows += found->rows.size();
+    for (const LoggedRow& row : found->rows) ledger.log_bytes += row.bytes;
+    ledger.measured.add(dots.difference(found->rest));
     dots = std::move(found->rest);
   }
   co_return Status();
@@ -124,53 +161,45 @@ Task<Status> AntiEntropy::measure(ArcId arc, DotSet dots) {
 
 // Since when an owner lacks something is forgotten with the run that noticed it. If the owner stays
 // away the log is all that tells.
-Task<Status> AntiEntropy::date_log(ArcId arc) {
-  const auto ledger = ledgers_.find(arc);
-  if (ledger == ledgers_.end() || ledger->second.log_rows == 0 || ledger->second.log_since != 0)
+Task<Status> DotLogTrimmer::date_log(ArcId arc) {
+  const OwnedArc* const owned = arcs_.find(arc);
+  if (owned == nullptr || owned->ledger.log_rows == 0 || owned->ledger.log_since != 0)
     co_return Status();
-  const auto is_unheard = [&](NodeId node) { return unheard(node, ledger->second); };
-  if (std::ranges::none_of(owners_.at(arc).readers, is_unheard)) co_return Status();
-  auto work = [&db = parts_.db, arc, dots = ledger->second.measured] {
+  const auto is_unheard = [&](NodeId node) {
+    return unheard(node, owned->ledger, parts_.loop.peers());
+  };
+  if (std::ranges::none_of(owned->readers, is_unheard)) co_return Status();
+  auto work = [&db = parts_.db, arc, dots = owned->ledger.measured] {
     return oldest_write(db, arc, dots, rows_dated);
   };
   auto looking = on_lane<WallTime>(parts_.lane, std::move(work));
   const Result<WallTime> found = co_await std::move(looking);
   if (!found) co_return found.error();
-  if (const auto after = ledgers_.find(arc); after != ledgers_.end())
-    after->second.log_since = *found;
+  if (OwnedArc* const after = arcs_.find(arc)) after->ledger.log_since = *found;
   co_return Status();
 }
 
 // The log is bounded, however long somebody is away: the largest are cut first, of what all who are
 // there have. Who comes back streams those arcs.
-Task<void> AntiEntropy::cut_logs() {
-  while (!closing_) {
+Task<void> DotLogTrimmer::cut_logs() {
+  while (!stopping_) {
     std::uint64_t bytes = 0;
     ArcId largest;
     std::uint64_t largest_bytes = 0;
-    for (const auto& [arc, ledger] : ledgers_) {
-      bytes += ledger.log_bytes;
-      if (ledger.log_bytes <= largest_bytes) continue;
+    for (const auto& [arc, owned] : arcs_.all()) {
+      bytes += owned.ledger.log_bytes;
+      if (owned.ledger.log_bytes <= largest_bytes) continue;
       largest = arc;
-      largest_bytes = ledger.log_bytes;
+      largest_bytes = owned.ledger.log_bytes;
     }
     if (bytes <= parts_.limits.log_bytes || largest_bytes == 0) co_return;
-    const DotSet measured = ledgers_[largest].measured;
-    if (measured.empty()) co_return;
-    DotSet cut = present_ones(largest, measured);
-    if (cut.empty()) cut = measured;
+    const ArcLedger& ledger = arcs_.find(largest)->ledger;
+    if (ledger.measured.empty()) co_return;
+    DotSet cut = held_by_present_owners(ledger, parts_.loop.clock().now());
+    if (cut.empty()) cut = ledger.measured;
     const Status done = co_await trim(largest, std::move(cut));
     if (!done) co_return;
   }
-}
-
-DotSet AntiEntropy::present_ones(ArcId arc, const DotSet& mine) const {
-  const ArcLedger& ledger = ledgers_.at(arc);
-  const Instant now = parts_.loop.clock().now();
-  std::vector<NodeId> present;
-  for (const auto& [node, record] : ledger.peers)
-    if (now - record.compared <= present_within) present.push_back(node);
-  return ledger.common(mine, present);
 }
 
 }  // namespace ouro::kv

@@ -1,27 +1,22 @@
-// What anti-entropy tells of itself.
-#include "kv/repair/anti_entropy.hpp"
+#include "kv/repair/arc_status.hpp"
 
 #include <algorithm>
 #include <chrono>
 
 namespace ouro::kv {
+namespace {
 
-/// Was it away since this node started?
-bool AntiEntropy::unheard(NodeId node, const ArcLedger& ledger) const {
-  return !ledger.peers.contains(node) && !parts_.loop.peers().reachable(node);
-}
-
-PeerDifference AntiEntropy::difference_of(NodeId node, const ArcLedger& ledger) const {
-  Clock& clock = parts_.loop.clock();
+PeerDifference difference_of(NodeId node, const ArcLedger& ledger, Loop& loop, Instant started) {
+  Clock& clock = loop.clock();
   const Instant now = clock.now();
   PeerDifference difference;
   difference.node = node;
-  if (unheard(node, ledger) && ledger.log_rows > 0) {
+  if (unheard(node, ledger, loop.peers()) && ledger.log_rows > 0) {
     // The log keeps what some owner lacks: this one, for all that anybody knows.
     const WallTime wall = clock.wall();
     const WallTime age = ledger.log_since == 0 ? 0 : wall - std::min(wall, ledger.log_since);
     difference.missing_there = ledger.log_rows;
-    difference.missing_for = std::max<Duration>(now - started_, std::chrono::microseconds(age));
+    difference.missing_for = std::max<Duration>(now - started, std::chrono::microseconds(age));
   }
   const auto known = ledger.peers.find(node);
   if (known == ledger.peers.end()) return difference;
@@ -33,35 +28,35 @@ PeerDifference AntiEntropy::difference_of(NodeId node, const ArcLedger& ledger) 
   return difference;
 }
 
-RepairStatus AntiEntropy::status(bool all_arcs) const {
-  const Instant now = parts_.loop.clock().now();
+}  // namespace
+
+RepairStatus status_of_arcs(const RepairParts& parts, const OwnedArcs& arcs, Instant started,
+                            bool all_arcs) {
+  const Instant now = parts.loop.clock().now();
   RepairStatus status;
-  status.paused = paused_;
-  status.rounds = rounds_;
-  status.keys_repaired = keys_repaired_;
-  status.arcs_streamed = arcs_streamed_;
-  status.arcs_to_hand_over = left_arcs(*parts_.metadata.view()).size();
+  status.arcs_to_hand_over = arcs.left(*parts.metadata.view()).size();
   std::map<NodeId, HeldBack> held_back;
-  for (const auto& [id, ledger] : ledgers_) {
+  for (const auto& [id, owned] : arcs.all()) {
+    const ArcLedger& ledger = owned.ledger;
     ArcDifference arc;
     arc.arc = id;
     arc.log_rows = ledger.log_rows;
     arc.log_bytes = ledger.log_bytes;
-    if (const Result<DotSet> clock = parts_.home.streams().visible_clock(id)) {
+    if (const Result<DotSet> clock = parts.home.streams().visible_clock(id)) {
       std::string bytes;
       clock->encode(bytes);
       arc.clock_bytes = bytes.size();
     }
     bool differs = false;
-    for (const NodeId node : owners_.at(id).readers) {
-      arc.peers.push_back(difference_of(node, ledger));
+    for (const NodeId node : owned.readers) {
+      arc.peers.push_back(difference_of(node, ledger, parts.loop, started));
       const Duration age = arc.peers.back().missing_for;
       // What is on its way is no difference.
-      const bool lasting = age >= parts_.limits.grace;
+      const bool lasting = age >= parts.limits.grace;
       differs = differs || lasting;
       if (lasting) status.oldest_missing = std::max(status.oldest_missing, age);
       const auto known = ledger.peers.find(node);
-      if (known != ledger.peers.end() && known->second.there.age(now) < parts_.limits.grace)
+      if (known != ledger.peers.end() && known->second.there.age(now) < parts.limits.grace)
         continue;
       // Nobody knows what a node has that was not there since this one started: the log keeps all.
       const std::uint64_t writes =
@@ -73,7 +68,7 @@ RepairStatus AntiEntropy::status(bool all_arcs) const {
       held.oldest = std::max(held.oldest, age);
     }
     status.differing_arcs += differs ? 1 : 0;
-    status.unsettled_arcs += parts_.home.state().settled(id) ? 0 : 1;
+    status.unsettled_arcs += parts.home.state().settled(id) ? 0 : 1;
     status.clock_bytes += arc.clock_bytes;
     status.log_rows += arc.log_rows;
     status.log_bytes += arc.log_bytes;

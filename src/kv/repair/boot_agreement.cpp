@@ -1,6 +1,6 @@
-// An owner's part in the closing of boots that ended (rule R14).
+#include "kv/repair/boot_agreement.hpp"
+
 #include "base/hash.hpp"
-#include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/boot_closer.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
@@ -41,7 +41,7 @@ Word count_hints(engine::Db& db) {
 
 }  // namespace
 
-Task<Word> AntiEntropy::rests_of(ArcId arc) {
+Task<Word> BootAgreement::rests_of(ArcId arc) {
   if (parts_.home.state().settled(arc)) co_return std::uint64_t{0};
   if (!parts_.home.state().log_is_whole(arc))
     co_return Error{ErrorCode::busy,
@@ -51,36 +51,32 @@ Task<Word> AntiEntropy::rests_of(ArcId arc) {
   co_return co_await std::move(hashing);
 }
 
-Task<Result<Agreement>> AntiEntropy::agree(DotSet boots) {
-  look_at_ring();
+Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
   Agreement agreement;
   auto counting =
       on_lane<std::uint64_t>(parts_.lane, [&db = parts_.db] { return count_hints(db); });
   const Word hints = co_await std::move(counting);
   if (!hints) co_return hints.error();
-  agreement.keeps_hints = *hints > 0 || !left_arcs(*view_).empty();
-  std::vector<ArcId> arcs;
-  for (const auto& [arc, owners] : owners_) arcs.push_back(arc);
+  agreement.keeps_hints = *hints > 0 || !arcs_.left(*arcs_.view()).empty();
+  const std::vector<ArcId> arcs = arcs_.ids();
   for (const ArcId arc : arcs) {
     const Result<DotSet> clock = co_await parts_.home.streams().durable_clock(arc);
     if (!clock) co_return clock.error();
     const Word rests = co_await rests_of(arc);
     if (!rests) co_return rests.error();
     agreement.arcs.push_back({arc, clock->intersection(boots).hash(), *rests});
-    const auto owners = owners_.find(arc);
-    if (*rests != 0 && owners != owners_.end()) rests_wanted_[arc] = owners->second.readers;
+    const OwnedArc* const owned = arcs_.find(arc);
+    if (*rests != 0 && owned != nullptr) rests_wanted_[arc] = owned->readers;
   }
   co_return agreement;
 }
 
-Task<Result<OldNames>> AntiEntropy::old_names(OldNamesOrder order) {
-  auto work = [&db = parts_.db, order = std::move(order)] { return look_for(db, order); };
-  auto looking = on_lane<OldNames>(parts_.lane, std::move(work));
-  co_return co_await std::move(looking);
+void BootAgreement::start_round(Nursery& nursery) {
+  if (!std::exchange(closing_boots_, true)) nursery.spawn(close_boots());
 }
 
 // Arc by arc, each durably. One that is not as all owners were gets them with another's clock.
-Task<void> AntiEntropy::close_boots() {
+Task<void> BootAgreement::close_boots() {
   std::shared_ptr<const cluster::State> state;
   if (parts_.administration != nullptr) state = parts_.administration->state();
   const bool due = state && state->closing.closed.at != closed_at_;
@@ -88,22 +84,22 @@ Task<void> AntiEntropy::close_boots() {
   closing_boots_ = false;
 }
 
-Task<bool> AntiEntropy::take_closed(const cluster::ClosedBoots& closed) {
+Task<bool> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
   const DotSet boots = dots_of(closed.up_to);
   // Of arcs that were cut in two since, each half has what the whole had.
-  const std::uint32_t arc_count = view_->ring().arc_count();
+  const std::uint32_t arc_count = arcs_.view()->ring().arc_count();
   const std::uint32_t halves = arc_count / closed.arcs;
   if (halves == 0) co_return false;  // this loop has not heard of all arcs yet
   bool all = true;
   for (const cluster::ArcDigest& digest : closed.digests) {
-    for (std::uint32_t half = 0; half < halves && !closing_; ++half) {
+    for (std::uint32_t half = 0; half < halves && !stopping_; ++half) {
       const ArcId arc{digest.arc * halves + half, digest.n, arc_count};
-      if (!owners_.contains(arc)) continue;
+      if (arcs_.find(arc) == nullptr) continue;
       const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, digest.hash);
       all = all && taken;
     }
   }
-  co_return all && !closing_;
+  co_return all && !stopping_;
 }
 
 }  // namespace ouro::kv

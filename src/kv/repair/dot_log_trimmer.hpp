@@ -1,0 +1,43 @@
+// Keeps the dot log of one home loop small, and measures what remains.
+#pragma once
+
+#include "kv/repair/owned_arcs.hpp"
+#include "kv/repair/repair_parts.hpp"
+#include "kv/replica/log_retention.hpp"
+#include "runtime/nursery.hpp"
+
+namespace ouro::kv {
+
+/// For use on the home loop only. Borrows its arguments, and keeps its results in the arcs'
+/// ledgers.
+class DotLogTrimmer {
+ public:
+  DotLogTrimmer(const RepairParts& parts, OwnedArcs& arcs) : parts_(parts), arcs_(arcs) {}
+
+  /// Starts a round over the journal and one over all arcs, each unless the last is still running.
+  void start_round(Nursery& nursery);
+  /// A running round ends after its current arc.
+  void pause(bool paused) { paused_ = paused; }
+  /// A running round ends after its current batch.
+  void stop() { stopping_ = true; }
+
+ private:
+  Task<void> retire_journal();
+  Task<void> keep_logs();
+  Task<Status> keep_log(ArcId arc);
+  Task<Status> trim(ArcId arc, DotSet dots);
+  Task<Status> measure(ArcId arc, DotSet dots);
+  Task<Status> date_log(ArcId arc);
+  Task<void> cut_logs();
+
+  const RepairParts& parts_;
+  OwnedArcs& arcs_;
+  LogRetention retention_;
+  Instant keeping_since_{};  // when the last round over the arcs began
+  bool keeping_ = false;
+  bool retiring_ = false;
+  bool paused_ = false;
+  bool stopping_ = false;
+};
+
+}  // namespace ouro::kv

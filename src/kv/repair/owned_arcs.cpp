@@ -1,0 +1,65 @@
+#include "kv/repair/owned_arcs.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+void add_other_nodes(std::vector<NodeId>& nodes, std::span<const NodeId> more, NodeId self) {
+  for (const NodeId node : more)
+    if (node != self && std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+}
+
+}  // namespace
+
+bool OwnedArcs::follow(std::shared_ptr<const cluster::View> view) {
+  if (view == view_) return false;
+  view_ = std::move(view);
+  by_peer_.clear();
+  std::map<ArcId, OwnedArc> before = std::exchange(arcs_, {});
+  const std::vector<unsigned> families = view_->families();
+  const std::uint32_t arc_count = view_->ring().arc_count();
+  for (ring::Arc arc = 0; arc < arc_count; ++arc) {
+    for (const unsigned n : families) {
+      const ArcId id{arc, n, arc_count};
+      if (!home_.at_home(id)) continue;
+      const cluster::Replicas replicas = view_->replicas(arc, n);
+      // A node that does not count for reads yet is still receiving the arc from the mover.
+      if (std::ranges::find(replicas.reads, self_) == replicas.reads.end()) continue;
+      OwnedArc& owned = arcs_[id];
+      add_other_nodes(owned.readers, replicas.reads, self_);
+      owned.others = owned.readers;
+      add_other_nodes(owned.others, replicas.writes, self_);
+      add_other_nodes(owned.others, replicas.joint, self_);
+      for (const NodeId reader : owned.readers) by_peer_[reader].push_back(id);
+      owned.ledger = std::move(before[id].ledger);
+      owned.ledger.keep(owned.readers);
+    }
+  }
+  return true;
+}
+
+OwnedArc* OwnedArcs::find(ArcId arc) {
+  const auto at = arcs_.find(arc);
+  return at == arcs_.end() ? nullptr : &at->second;
+}
+
+std::vector<ArcId> OwnedArcs::ids() const {
+  std::vector<ArcId> ids;
+  ids.reserve(arcs_.size());
+  for (const auto& [id, owned] : arcs_) ids.push_back(id);
+  return ids;
+}
+
+std::vector<ArcId> OwnedArcs::left(const cluster::View& view) const {
+  std::vector<ArcId> arcs = home_.stored_arcs();
+  std::erase_if(arcs, [&](ArcId arc) {
+    return arc.arc_count() != view.ring().arc_count() || home_.dropping(arc) ||
+           view.replicas(arc.arc, arc.n).contains(self_);
+  });
+  return arcs;
+}
+
+}  // namespace ouro::kv

@@ -222,6 +222,28 @@ class HttpClientTest(unittest.TestCase):
         self.ouro(1, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
         self.assertEqual((batches(first), batches(second)), (1, 0))
 
+    def test_an_import_does_not_return_to_a_node_that_gave_no_response(self):
+        first, second = self.server(), self.server()
+        first.respond = lambda _: None
+        second.respond = lambda _: (200, {}, b'{"results":[{"status":201}]}')
+        self.ouro(0, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
+        self.assertEqual((batches(first), batches(second)), (0, 1))
+
+    def test_an_export_repeats_a_batch_of_reads_on_the_next_node(self):
+        first, second = self.server(), self.server()
+        first.respond = lambda request: (200, {}, b'{"items":[{"key":"k"}]}') if request.command == "GET" else None
+        second.respond = lambda _: full_problem(403, "forbidden")
+        self.ouro(7, "export", "b", "--node", f"{first.address},{second.address}")
+        self.assertEqual((batches(first), batches(second)), (1, 1))
+
+    def test_a_node_that_is_down_does_not_hide_the_error_of_another(self):
+        server, down = self.server(), self.server()
+        server.respond = lambda _: full_problem(503, "quorum_not_met", True)
+        down.shutdown()
+        down.server_close()
+        nodes = f"{server.address},{down.address}"
+        self.assertIn("quorum_not_met", self.ouro(5, "import", "-", "--node", nodes, stdin=RECORD))
+
     def test_an_import_tries_a_refused_batch_or_operation_six_times(self):
         refusal = full_problem(503, "overloaded", True)
         for code, response in ((5, refusal), (1, (200, {}, b'{"results":[%s]}' % refusal[2]))):

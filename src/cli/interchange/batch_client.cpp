@@ -43,11 +43,11 @@ std::optional<Json> BatchClient::bucket_properties(const std::string& bucket) {
 }
 
 std::optional<Json> BatchClient::post(const std::string& body, std::size_t count, bool writes) {
-  Result<client::Answer> answer = retry_batch(
-      [&] {
-        return send({"POST", "/v1/batch", {{"Content-Type", "application/json"}}, body});
-      },
-      [](const Result<client::Answer>& last) { return last && last->retryable; });
+  sdk::Request request{"POST", "/v1/batch", {{"Content-Type", "application/json"}}, body};
+  request.only_reads = !writes;
+  Result<client::Answer> answer =
+      retry_batch([&] { return send(request); },
+                  [](const Result<client::Answer>& last) { return last && last->retryable; });
   if (answer && answer->ok()) {
     Json document = parse_response(answer->body);
     if (document.contains("results") && document["results"].size() == count)

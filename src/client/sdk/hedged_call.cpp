@@ -52,7 +52,7 @@ std::optional<HedgedCall::Response> HedgedCall::poll(Milliseconds now) {
       return Response{*std::move(answer), attempt->sent};
     }
     if (!answer && client::worth_another(answer, false)) ++unsent_;
-    last_failure_ = std::move(answer);
+    keep_failure(failure_, std::move(answer));
     next_attempt_ = std::min(next_attempt_, now + retry_pause);
   }
   if (now >= next_attempt_) start_attempt(now);

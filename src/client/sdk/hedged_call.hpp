@@ -35,7 +35,9 @@ class HedgedCall {
   std::size_t attempts() const { return started_; }
   /// Whether no attempt has sent the request, after each node was tried.
   bool is_unreachable() const { return unsent_ == started_ && unsent_ >= nodes_.size(); }
-  const Result<client::Answer>& last_failure() const { return last_failure_; }
+  Result<client::Answer> last_failure() const {
+    return failure_.value_or(Error{ErrorCode::timeout, "no node responded in time"});
+  }
 
  private:
   struct Attempt;
@@ -50,7 +52,7 @@ class HedgedCall {
   std::size_t started_ = 0;
   std::size_t unsent_ = 0;
   Milliseconds next_attempt_{};
-  Result<client::Answer> last_failure_ = Error{ErrorCode::timeout, "no node responded in time"};
+  std::optional<Result<client::Answer>> failure_;
 };
 
 }  // namespace ouro::sdk

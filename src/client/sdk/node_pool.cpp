@@ -32,6 +32,25 @@ std::vector<client::Endpoint> NodePool::nodes() const {
   return nodes_;
 }
 
+void NodePool::report_responsive(const client::Endpoint& node, bool responsive) {
+  const std::lock_guard guard(mutex_);
+  if (responsive)
+    unresponsive_.erase(node.url());
+  else
+    unresponsive_.insert(node.url());
+}
+
+std::vector<client::Endpoint> NodePool::failover_order(std::size_t first) const {
+  const std::lock_guard guard(mutex_);
+  std::vector<client::Endpoint> order = nodes_;
+  const auto end = std::stable_partition(order.begin(), order.end(), [this](const auto& node) {
+    return !unresponsive_.contains(node.url());
+  });
+  if (const auto count = end - order.begin(); count > 0)
+    std::rotate(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(first) % count, end);
+  return order;
+}
+
 void NodePool::set_members(const client::Endpoint& source,
                            const std::vector<client::Endpoint>& members) {
   const std::lock_guard guard(mutex_);

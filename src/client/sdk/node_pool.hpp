@@ -37,6 +37,11 @@ class NodePool {
   void report_failure(const client::Endpoint& node);
   std::vector<client::Endpoint> nodes() const;
 
+  /// Records whether the last attempt on `node` got a response.
+  void report_responsive(const client::Endpoint& node, bool responsive);
+  /// nodes() with the unresponsive ones last, and the others rotated to begin at index `first`.
+  std::vector<client::Endpoint> failover_order(std::size_t first) const;
+
   /// Replaces the discovered nodes with the `members` that `source` named. Drops those that would
   /// downgrade TLS, and the loopback addresses of another machine.
   void set_members(const client::Endpoint& source, const std::vector<client::Endpoint>& members);
@@ -68,6 +73,7 @@ class NodePool {
   std::set<std::string> seed_urls_;
   mutable std::mutex mutex_;             // guards everything below
   std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last
+  std::set<std::string> unresponsive_;   // URLs
   TimePoint next_discovery_{};
   std::map<std::string, Connections> connections_;  // by URL
 };

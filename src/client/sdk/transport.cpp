@@ -168,12 +168,22 @@ Result<client::Answer> Transport::try_node(const client::Endpoint& node, const R
 }
 
 Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
-  const std::vector<client::Endpoint> order = nodes();
-  for (std::size_t tried = 0;;) {
-    Result<client::Answer> answer = try_node(order[(first + tried) % order.size()], request);
-    if (++tried == order.size() || !client::worth_another(answer, request.method == "GET"))
+  std::optional<Result<client::Answer>> failure;
+  for (const client::Endpoint& node : shared_->pool.failover_order(first)) {
+    Result<client::Answer> answer = try_node(node, request);
+    shared_->pool.report_responsive(node, answer.has_value());
+    if (!client::worth_another(answer, request.method == "GET" || request.only_reads))
       return answer;
+    keep_failure(failure, std::move(answer));
   }
+  return failure.value_or(Error{ErrorCode::invalid_argument, "no node is specified"});
+}
+
+void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::Answer> latest) {
+  const auto unreachable = [](const Result<client::Answer>& failure) {
+    return !failure && failure.error().code == ErrorCode::unreachable;
+  };
+  if (!kept || unreachable(*kept) || !unreachable(latest)) kept = std::move(latest);
 }
 
 Transport::Attempt Transport::attempt_with_grace(const client::Endpoint& node,

@@ -34,6 +34,7 @@ struct Request {
   std::string body{};
 
   bool writes = false;
+  bool only_reads = false;  ///< For try_nodes(): it changes nothing, whatever its method.
   std::string idempotency_key{};
   bool sent_before = false;  ///< An attempt outside this call may have been applied.
   /// An error code that is a regular response to this request, such as not_found.
@@ -68,6 +69,9 @@ std::string new_idempotency_key();
 bool back_off(unsigned failures, TimePoint deadline, Milliseconds least = {},
               const std::function<bool()>& cancelled = {});
 
+/// Replaces `kept` with the latest failure, unless a node that is down would hide another cause.
+void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::Answer> latest);
+
 /// Shared by a Client and all that it hands out. Copies share nodes and connections. Thread-safe.
 class Transport {
  public:
@@ -86,7 +90,8 @@ class Transport {
   /// deadline passes first. The errors are those of net::HttpClient.
   Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
   /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
-  /// `first`. Only a GET is repeated after an unknown outcome. Returns the last result.
+  /// `first`. Nodes that gave no response last time come last. Only a read is repeated after an
+  /// unknown outcome. If all fail, returns what keep_failure() kept.
   Result<client::Answer> try_nodes(const Request& request, std::size_t first = 0);
 
   /// Moves later requests to the next node, and to new connections if this one may be cut off.

@@ -354,6 +354,8 @@ class DirectoryFaultRun {
     cluster_.scheduler().run_for(3s);
     for (const NodeId machine : members_)
       expect(ledger_.operate(machine), "machine" + machine_list({machine}) + " takes no writes");
+    // whole() reports the last comparison, which may be older than these writes.
+    cluster_.scheduler().run_for(3s);
     const bool whole = cluster_.wait(180s, [&] { return cluster_.whole(); });
     expect(whole, "the cluster is not whole: " + cluster_.unsettled());
     for (const NodeId machine : members_)

@@ -21,6 +21,7 @@ struct Watcher {
   bool open = false;
   std::vector<Change> changes{};
   std::optional<Failure> failure{};
+  Duration timeout = 5s;  ///< For opening it.
 
   std::string state() const { return failure ? std::string(name(failure->code)) : "ok"; }
 };
@@ -31,7 +32,7 @@ Task<void> follow(Service& service, Clock& clock, std::shared_ptr<Watcher> watch
   std::unique_ptr<Feed> feed;
   while (!watcher->stopped) {
     if (!feed) {
-      Target target{"s", clock.now() + 5s};
+      Target target{"s", clock.now() + watcher->timeout};
       Watch watch{watcher->prefix, watcher->cursor};
       auto opened = co_await service.watch(std::move(target), std::move(watch));
       if (!opened) watcher->failure = opened.error();
@@ -69,7 +70,8 @@ struct Stage : ShardCluster {
   }
   void await_open(const Watchers& watchers) {
     const auto is_decided = [](const auto& each) { return each->open || each->failure; };
-    REQUIRE(sim.wait(10s, [&] { return std::ranges::all_of(watchers, is_decided); }));
+    REQUIRE(sim.wait(2 * watchers.front()->timeout,
+                     [&] { return std::ranges::all_of(watchers, is_decided); }));
     REQUIRE(std::ranges::all_of(watchers, [](const auto& each) { return each->open; }));
   }
   std::shared_ptr<Watcher> watch(NodeId at, Watcher watcher) {
@@ -147,7 +149,9 @@ TEST_CASE("more watches than a leader has pins begin with the existing keys") {
   Stage stage(2);
   stage.put("a/old", "v");
   Watchers watchers;
-  for (int i = 0; i < 1500; ++i) watchers.push_back(stage.start(n1, {"a/", "0"}));
+  Watcher watcher{"a/", "0"};
+  watcher.timeout = 15s;  // their cuts take three to six seconds in all, depending on the schedule
+  for (int i = 0; i < 1500; ++i) watchers.push_back(stage.start(n1, watcher));
   stage.await_open(watchers);
   stage.put("a/new", "v");
   stage.pass(1s);

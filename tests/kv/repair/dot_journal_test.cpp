@@ -70,7 +70,7 @@ TEST_CASE("writes that all owners confirm never get rows of their own", "[journa
 
 TEST_CASE("pulls and watches read per-dot rows and the journal together", "[journal]") {
   Journaling t;
-  fill(t.a());
+  REQUIRE(t.b().deliver(fill(t.a()).front()));  // a replica without any write streams
   index_all(t.a());
   t.a().remove(3);
   t.a().put(few, "new");
@@ -168,6 +168,7 @@ TEST_CASE("through crashes the log names what an owner lacks, and ends empty", "
     }
     t.j().repair().pause(false);
     t.scheduler.run_for(1min);
+    t.j().settle();
     check_equal(t.a(), t.j());
     CHECK(t.j().repair().status(false).arcs_streamed == 0);
     for (TransferHost* host : {&t.a(), &t.b(), &t.j()}) CHECK(host->rows(changes_table) == 0);

@@ -144,6 +144,9 @@ TEST_CASE("a stand-in that says nothing keeps no write waiting that looks for it
           "[S-14]") {
   play([](std::uint64_t seed) {
     Stage s(seed, {.nodes = 5});
+    // A retransmission can take most of the write's 400 ms.
+    s.world.network().set_quality({.slow_permille = 0});
+    s.pass(1s);
     const std::vector<NodeId> owners = s.owners("k");
     s.kill(owners[1 + seed % 2]);
     s.world.machine(s.strangers("k")[seed / 2 % 2]).pause(1min);

@@ -270,7 +270,7 @@ Status ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<Arc
       batch.put(changes_table, change_key(part, dot), now == part ? data_key : std::string_view());
   };
   std::size_t count = 0;
-  const Status read =
+  Status read =
       DotLogReader(parts_.db, from).read_all([&](const Dot& dot, std::string_view data_key) {
         copy(dot, data_key);
         return ++count < rows_max;

@@ -78,7 +78,7 @@ TEST_CASE("pulls and watches read per-dot rows and the journal together", "[jour
 
   PullOrder pull = t.b().order(source_a);
   pull.may_stream = false;
-  const Result<Pulled> pulled = t.b().run(t.b().receiver().pull(std::move(pull)));
+  const Result<Pulled> pulled = t.b().run(t.b().receiver().pull(pull));
   REQUIRE(pulled);
   CHECK_FALSE(pulled->stream_needed);
   check_equal(t.a(), t.b());
@@ -102,7 +102,8 @@ TEST_CASE("a full journal gives new entries their own rows", "[journal]") {
   for (std::size_t i = 0; i < writes; ++i) {
     LocalWrite write = t.a().write_of(1, "v");
     write.data_key = data_key({token, "bucket", 1, padding});
-    REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
+    const Result<Coordinated> done = t.a().run(t.a().home().writer().coordinate(std::move(write)));
+    REQUIRE(done);
   }
   CHECK(indexed_rows(t.a()) >= 20);
   CHECK(indexed_rows(t.a()) < 60);

@@ -94,6 +94,19 @@ TEST_CASE("pulls and watches read per-dot rows and the journal together", "[jour
   CHECK(news->front().keys.size() == few + 1);
 }
 
+TEST_CASE("entries that leave the journal count towards the log's bound", "[journal]") {
+  Journaling t;
+  t.start_repair();
+  t.j().kill();
+  for (unsigned key = 0; key < few; ++key) {
+    REQUIRE(t.b().deliver(t.a().put(key, "v")));
+    t.scheduler.run_for(1s);
+  }
+  t.scheduler.run_for(1min);
+  CHECK(indexed_rows(t.a()) == few);
+  CHECK(t.a().repair().status(false).log_rows == few);
+}
+
 TEST_CASE("a full journal gives new entries their own rows", "[journal]") {
   Journaling t;
   const std::string padding(4000, 'x');

@@ -122,3 +122,85 @@ describe('the data browser', () => {
     assert.deepEqual(await seriousBarriers(page), []);
   });
 });
+
+describe('typed buckets', () => {
+  const text = async (path, init) => {
+    const response = await demo.ask(path, init);
+    assert.ok(response.ok, `${path}: ${response.status}`);
+    return response.text();
+  };
+  const announced = (message) => page.getByRole('status').getByText(message, { exact: true }).waitFor();
+
+  async function deleteKey(path) {
+    assert.deepEqual(await seriousBarriers(page), []);
+    await press('Delete');
+    await press('Confirm delete');
+    await page.getByText('has no such key.').waitFor();
+    assert.equal((await demo.ask(path)).status, 404);
+  }
+
+  it('chooses the type, creates a document, and patches only the edited fields', async () => {
+    const path = '/v1/kv/profiles/ann';
+    const area = page.getByRole('textbox', { name: 'Document' });
+    await show({ bucket: 'profiles' });
+    await page.getByRole('combobox', { name: 'Bucket type' }).selectOption('document');
+    await press('Set type');
+    await page.getByRole('row', { name: /^profiles .*document merged/ }).waitFor();
+
+    await show({ bucket: 'profiles', key: 'ann' });
+    await press('Create');
+    await area.fill('{"id":12345678901234567890,"<b>":null,"city":"Porto","old":1}');
+    await save();
+    await page.getByText('"id": 12345678901234567890').waitFor();
+    await press('Edit');
+    await text(path, { method: 'PATCH', body: '{"city":"Faro"}' });
+    await area.fill('{"id":12345678901234567890,"<b>":null,"city":"Porto","old":null}');
+    await press('Save');
+    await page.getByRole('alert').getByText('"old" cannot be set to null').waitFor();
+    assert.deepEqual(await seriousBarriers(page), []);
+    await area.fill('{"id":12345678901234567890,"<b>":null,"city":"Porto","price":1.10}');
+    await save();
+    assert.equal((await text(path)).trim(), '{"<b>":null,"city":"Faro","id":12345678901234567890,"price":1.10}');
+    await deleteKey(path);
+  });
+
+  it('adds to a counter by keyboard, counts a retry once, and shows an overflow', async () => {
+    await json('PUT', '/v1/buckets/views', { type: 'counter' });
+    await show({ bucket: 'views', key: 'home' });
+    const amount = page.getByRole('textbox', { name: 'Amount' });
+    // The node applies the first attempt, but its response is lost.
+    await page.route(/\?add=/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await amount.fill('9007199254740993');
+    await amount.press('Enter');
+    await page.getByRole('alert').getByText('may have been applied').waitFor();
+    await amount.press('Enter');
+    await page.locator('output').getByText('9007199254740993', { exact: true }).waitFor();
+    await amount.fill('9223372036854775807');
+    await amount.press('Enter');
+    await page.getByRole('alert').waitFor();
+    assert.equal((await text('/v1/kv/views/home')).trim(), '9007199254740993');
+    await deleteKey('/v1/kv/views/home');
+  });
+
+  it('pages through a set, and adds, tests and removes a member', async () => {
+    const path = '/v1/kv/tags/?key=..%2Fpost';
+    const member = 'z <img src=x> +&é';
+    await json('PUT', '/v1/buckets/tags', { type: 'set' });
+    await text(path, { method: 'PATCH', body: JSON.stringify({ add: Array.from({ length: 101 }, (_, i) => `m${1000 + i}`) }) });
+    await show({ bucket: 'tags' });
+    await page.getByRole('group', { name: 'Keys of tags' }).getByRole('link').click();
+    await page.getByRole('textbox', { name: 'Member' }).fill(member);
+    await press('Add');
+    await announced(`Added ${member}.`);
+    await press('Test');
+    await announced(`${member} is a member.`);
+    await press('More members');
+    const shown = () => page.getByRole('group', { name: 'Members of ../post' }).locator('tbody th').allTextContents();
+    await until(async () => (await shown()).join() === `m1100,${member}`, 'the second page is shown');
+    await press(`Remove ${member}`);
+    await announced(`Removed ${member}.`);
+    await press('Test');
+    await announced(`${member} is not a member.`);
+    await deleteKey(path);
+  });
+});

@@ -287,8 +287,12 @@ export interface BucketSize {
   partial: boolean;
 }
 
+export const bucketTypes = ['value', 'document', 'counter', 'set'] as const;
+export type BucketType = (typeof bucketTypes)[number];
+
 export interface Bucket {
   name: string;
+  type?: BucketType;
   n?: number;
   r?: number;
   w?: number;

@@ -20,6 +20,8 @@ export interface Found {
   /** Sent with a write, it says what that replaces. Strong buckets have none. */
   context: string;
   replicas: string;
+  /** "document", "counter" or "set"; empty in other buckets. */
+  bucketType: string;
 }
 
 /** What is stored with a value, and must survive an edit. */
@@ -56,7 +58,7 @@ function versionOf({ value, value_base64, etag, content_type, last_modified, exp
 export async function read(name: KeyName, max = shown_max): Promise<Found> {
   const response = await send(keyPath('/v1/kv', name));
   const field = (header: string) => response.headers.get(header) ?? '';
-  const rest = { context: field('Ouro-Context'), replicas: field('Ouro-Replicas') };
+  const rest = { context: field('Ouro-Context'), replicas: field('Ouro-Replicas'), bucketType: field('Ouro-Type') };
   if (response.status === 404) return { versions: [], ...rest };
   if (response.status === 300) {
     const { values } = (await response.json()) as { values: Sibling[] };

@@ -1,17 +1,20 @@
 // Which keys are there?
 
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { bucketPath, get } from '../api/client';
-import type { Bucket, BucketSize, KeyName, Listing, UsedBuckets } from '../api/types';
+import type { Bucket, BucketSize, Item, KeyName, Listing, UsedBuckets } from '../api/types';
 import { keyText } from '../model/bytes';
 import { bytes, clock, count, unknown } from '../model/format';
 import { grantsFor } from '../model/permissions';
 import { useAsked, type Asked } from '../parts/asked';
-import { Panel, Refusal, Sign, Table } from '../parts/basic';
+import { Panel, Refusal, Sign, Table, type Column } from '../parts/basic';
 import { go, href, place } from '../router';
 import { identity, may, mayKey } from '../session';
+import { mayWrite } from '../state';
 import { useBucketSizes } from './bucketSizes';
 import { StrongBucket } from './StrongBucket';
+import { TypeChooser } from './typed/TypeChooser';
 import { Value } from './Value';
 
 const page = 100;
@@ -20,6 +23,8 @@ const page = 100;
 const encoded = (query: URLSearchParams) => String(query).replaceAll('+', '%20');
 
 type BucketList = { defaults: Bucket; buckets: Bucket[] };
+
+const typeOf = (bucket: Bucket | undefined) => bucket?.type ?? 'value';
 
 /** Sampled counts keep three digits. */
 function keysText(size: BucketSize | undefined): string {
@@ -62,7 +67,8 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
               { name: 'Keys', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.keys ?? -1, cell: (bucket) => keysText(sizes.get(bucket.name)) },
               { name: 'Size', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.bytes ?? -1, cell: (bucket) => bytesText(sizes.get(bucket.name)) },
               { name: 'n', number: true, cell: (bucket) => bucket.n ?? unknown },
-              { name: 'Conflict', cell: (bucket) => bucket.conflict ?? unknown },
+              { name: 'Type', by: typeOf, cell: typeOf },
+              { name: 'Conflict', cell: (bucket) => (typeOf(bucket) === 'value' ? bucket.conflict ?? unknown : 'merged') },
             ]}
           />
         )}
@@ -93,7 +99,14 @@ function listablePrefixes(bucket: string): string[] {
   return grants.some(({ prefix, prefix_base64 }) => !prefix && !prefix_base64) ? [] : [...new Set(grants.flatMap(({ prefix }) => prefix ?? []))];
 }
 
-function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null }) {
+const valueColumns: Column<Item>[] = [
+  { name: 'Size', number: true, by: (item) => item.size, cell: (item) => bytes(item.size) },
+  { name: 'Written', by: (item) => item.last_modified, cell: (item) => <time title={item.last_modified}>{clock(item.last_modified)}</time> },
+  { name: 'Type', by: (item) => item.content_type, cell: (item) => (item.siblings ? <Sign mood="warning">{item.siblings} siblings</Sign> : item.content_type) },
+];
+
+/** `ifEmpty` is shown if the bucket has no keys. */
+function Keys({ bucket, prefix, prefixes, chosen, ifEmpty }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null; ifEmpty: ComponentChildren }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const [partial, setPartial] = useState(false);
   const query = new URLSearchParams({ limit: String(page), ...(partial && { partial: '1' }), ...(prefix && { prefix }), ...(cursors.length && { cursor: cursors[cursors.length - 1] }) });
@@ -106,6 +119,8 @@ function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: st
     setCursors([]);
     go('data', { bucket, prefix: (event.currentTarget as HTMLInputElement).value });
   };
+  // A scan of sets returns only their names.
+  const namesOnly = data?.items.every((item) => item.size === undefined && !item.siblings);
   return (
     <Panel title={bucket}>
       <div class="tools">
@@ -125,14 +140,10 @@ function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: st
           id={({ key, key_base64 }) => JSON.stringify([key, key_base64])}
           chosen={(item) => item.key === chosen?.key && item.key_base64 === chosen?.key_base64}
           empty="No matching keys."
-          columns={[
-            { name: 'Key', by: keyText, cell: link },
-            { name: 'Size', number: true, by: (item) => item.size, cell: (item) => bytes(item.size) },
-            { name: 'Written', by: (item) => item.last_modified, cell: (item) => <time title={item.last_modified}>{clock(item.last_modified)}</time> },
-            { name: 'Type', by: (item) => item.content_type, cell: (item) => (item.siblings ? <Sign mood="warning">{item.siblings} siblings</Sign> : item.content_type) },
-          ]}
+          columns={[{ name: 'Key', by: keyText, cell: link }, ...(namesOnly ? [] : valueColumns)]}
         />
       )}
+      {data?.items.length === 0 && !data.more && !prefix && !cursors.length && ifEmpty}
     </Panel>
   );
 }
@@ -140,7 +151,9 @@ function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: st
 export function Data() {
   const { bucket = '', prefix: typed, key, key_base64 } = place.value.query;
   const configured = useAsked<BucketList>('/v1/buckets', 10_000);
-  const strong = configured.data?.buckets.some(({ name, conflict }) => name === bucket && conflict === 'strong');
+  const properties = configured.data?.buckets.find(({ name }) => name === bucket);
+  const strong = properties?.conflict === 'strong';
+  const chooser = configured.data && !strong && mayWrite.value && may('bucket_admin', bucket) && <TypeChooser bucket={bucket} type={typeOf(properties)} onChanged={configured.again} />;
   const prefixes = listablePrefixes(bucket);
   const prefix = typed ?? prefixes[0] ?? '';
   const isBase64 = /^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}[A-Za-z\d+/=]=|[A-Za-z\d+/]{4})$/.test(key_base64 ?? '');
@@ -156,11 +169,11 @@ export function Data() {
       <div class="stack">
         <Buckets chosen={bucket} configured={configured} />
         {bucket && (may('list', bucket)
-          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} />
+          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} ifEmpty={chooser} />
           : <p class="quiet">Your roles do not allow listing the keys of {bucket}.</p>)}
       </div>
       {name && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
-      {name ? <Value key={JSON.stringify(name)} name={name} />
+      {name ? <Value key={JSON.stringify([name, typeOf(properties)])} name={name} />
         : strong ? <StrongBucket key={bucket} bucket={bucket} />
         : may('read') && <p class="quiet">Select a key to see its value.</p>}
     </div>

@@ -11,7 +11,12 @@ import { differing, editableText, hex, indented, isText, lookOf, type Look } fro
 import { Act, Command, Panel, Refusal, Sign, Switch } from '../parts/basic';
 import { href } from '../router';
 import { may, mayKey, token } from '../session';
+import { Counter } from './typed/Counter';
+import { Document } from './typed/Document';
+import { Members } from './typed/Members';
 import { ValueEditor, type Draft } from './ValueEditor';
+
+const typedViews = new Map([['document', Document], ['counter', Counter], ['set', Members]]);
 
 const textOf = ({ bytes: data, type }: Version, look = lookOf(type, data)) => {
   if (look === 'hex') return hex(data.subarray(0, 4096));
@@ -113,6 +118,10 @@ export function Value({ name }: { name: KeyName }) {
   useEffect(() => void load(), []);
   if (!found) return <Refusal problem={problem} what="values" />;
 
+  const locate = name.key !== undefined && may('monitor') && <a href={href('ring', { key: `${name.bucket}/${name.key}` })}>Locate</a>;
+  const Typed = typedViews.get(found.bucketType);
+  if (Typed) return <Panel title={keyText(name)} aside={locate}><Typed name={name} /><Commands name={name} context="" /></Panel>;
+
   const { versions } = found;
   const [first] = versions;
   const writable = mayKey('write', name);
@@ -126,7 +135,7 @@ export function Value({ name }: { name: KeyName }) {
     setDraft({ ...editableText(exact.bytes)!, attributes: exact });
   };
   return (
-    <Panel title={keyText(name)} aside={name.key !== undefined && may('monitor') && <a href={href('ring', { key: `${name.bucket}/${name.key}` })}>Locate</a>}>
+    <Panel title={keyText(name)} aside={locate}>
       {problem && <Refusal problem={problem} what="values" />}
       {versions.length === 0 && <p>{name.bucket} has no such key.</p>}
       {versions.length === 1 && <p class="quiet">{summaryOf(found)}</p>}

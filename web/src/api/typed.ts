@@ -1,0 +1,79 @@
+// Reading and writing documents, counters and sets. Documents and counters stay text, so that their numbers stay exact.
+
+import { keyPath, Problem, problemOf, send } from './client';
+import type { BucketType, KeyName } from './types';
+
+export const members_per_page = 100;
+
+/** A document or a counter. `text` is null if the key does not exist. */
+export interface Rendered {
+  text: string | null;
+  /** RFC 3339; empty if it is permanent. */
+  expires: string;
+}
+
+export interface MemberPage {
+  members: string[];
+  more: boolean;
+  cursor: string;
+}
+
+export interface Write {
+  method: 'PUT' | 'PATCH' | 'POST' | 'DELETE';
+  query?: Record<string, string>;
+  body?: string;
+}
+
+export function typedPath(name: KeyName, query: Record<string, string> = {}): string {
+  const path = keyPath('/v1/kv', name);
+  const parameters = Object.entries(query).map(([parameter, value]) => `${parameter}=${encodeURIComponent(value)}`).join('&');
+  return parameters ? `${path}${path.includes('?') ? '&' : '?'}${parameters}` : path;
+}
+
+/** Null for 404. */
+async function fetchIfFound(path: string): Promise<Response | null> {
+  const response = await send(path);
+  if (response.status === 404) return null;
+  if (!response.ok) throw await problemOf(response);
+  return response;
+}
+
+export async function readRendered(path: string): Promise<Rendered> {
+  const response = await fetchIfFound(path);
+  return { text: response && (await response.text()), expires: response?.headers.get('Ouro-Expires') ?? '' };
+}
+
+export const readMembers = async (path: string): Promise<MemberPage> => (await fetchIfFound(path))?.json() ?? { members: [], more: false, cursor: '' };
+
+/** Null if `member` is not in the set. */
+export async function findMember(name: KeyName, member: string): Promise<{ expires: string } | null> {
+  const { text, expires } = await readRendered(typedPath(name, { member }));
+  return text === null ? null : { expires };
+}
+
+/** crypto.randomUUID() exists only on HTTPS and localhost. */
+const randomKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+
+/** Sends the writes of one key. A write that repeats the previous, failed one reuses its idempotency key, so that the
+ * two are applied once. The node rejects a write if the bucket no longer has this `type`. */
+export function writerFor(name: KeyName, type: BucketType): (write: Write) => Promise<void> {
+  let failed = { request: '', key: '' };
+  return async (write) => {
+    const { method, query, body } = write;
+    const request = JSON.stringify(write);
+    const key = failed.request === request ? failed.key : randomKey();
+    const headers = new Headers({ 'Idempotency-Key': key, 'Ouro-Type': type });
+    if (body !== undefined) headers.set('Content-Type', 'application/json');
+    try {
+      const response = await send(typedPath(name, query), { method, headers, body });
+      if (!response.ok && !(method === 'DELETE' && response.status === 404)) throw await problemOf(response);
+      failed = { request: '', key: '' };
+    } catch (error) {
+      failed = { request, key };
+      // A gateway's error says nothing about what the node did.
+      const unknown = error instanceof Problem && (error.indeterminate || error.status === 0 || (error.status >= 500 && error.code === 'unknown'));
+      if (unknown) error.message += '. The write may have been applied; repeating it unchanged reuses its idempotency key.';
+      throw error;
+    }
+  };
+}

@@ -1,0 +1,61 @@
+// What the views of documents, counters and sets share: running a request, announcing its outcome, and deleting the key.
+
+import type { ComponentChildren } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { writerFor, type Write } from '../../api/typed';
+import type { BucketType, KeyName } from '../../api/types';
+import { Act, Sign } from '../../parts/basic';
+import { mayKey } from '../../session';
+import { mayWrite } from '../../state';
+
+export interface Actions {
+  name: KeyName;
+  write: (write: Write) => Promise<void>;
+  /** Runs `action` unless another is running, and announces the text that it returns or the error that it throws. */
+  run: (action: () => Promise<string>) => Promise<void>;
+  /** The live regions for these announcements. */
+  outcome: ComponentChildren;
+}
+
+export const mayChange = (verb: 'write' | 'delete', name: KeyName): boolean => mayWrite.value && mayKey(verb, name);
+
+export const expiryText = (expires: string): string => (expires ? ` It expires ${new Date(expires).toLocaleString()}.` : '');
+
+/** Controls stay enabled during a request, because a disabled control loses the keyboard focus. */
+export function useActions(name: KeyName, type: BucketType): Actions {
+  const [write] = useState(() => writerFor(name, type));
+  const [{ done, error }, setOutcome] = useState({ done: '', error: '' });
+  const busy = useRef(false);
+  const run = async (action: () => Promise<string>) => {
+    if (busy.current) return;
+    busy.current = true;
+    setOutcome({ done: '', error: '' });
+    setOutcome(await action().then((text) => ({ done: text, error: '' }), (problem: Error) => ({ done: '', error: problem.message })));
+    busy.current = false;
+  };
+  const outcome = (
+    <>
+      <p class="outcome" role="status">{done}</p>
+      {error && <p class="outcome" role="alert"><Sign mood="bad">{error}</Sign></p>}
+    </>
+  );
+  return { name, write, run, outcome };
+}
+
+/** `children` are the type's own buttons. */
+export function KeyButtons({ actions, exists, refresh, children }: { actions: Actions; exists: boolean; refresh: () => void; children?: ComponentChildren }) {
+  const refreshButton = useRef<HTMLButtonElement>(null);
+  const remove = async () => {
+    await actions.write({ method: 'DELETE' });
+    refreshButton.current?.focus();
+    refresh();
+    return 'Deleted.';
+  };
+  return (
+    <div class="buttons">
+      {children}
+      <Act allowed={exists && mayKey('delete', actions.name)} kind="danger" sure="Confirm delete" run={() => actions.run(remove)}>Delete</Act>
+      <button ref={refreshButton} type="button" onClick={refresh}>Refresh</button>
+    </div>
+  );
+}

@@ -43,6 +43,9 @@ class Administration {
   /// leader; connection_lost: not known, look at the state.
   virtual Task<Result<Applied>> carry_out(CommandBody body, std::string who, Instant deadline) = 0;
 
+  /// Waits until every reachable member has applied `epoch`, or until the deadline.
+  virtual Task<void> announce(Epoch epoch, Instant deadline) = 0;
+
   /// What committing all that is staged would do, made of the newest state. Errors:
   /// plan_change()'s; timeout; would_block: too many plans are asked for.
   virtual Task<Result<TopologyPlan>> plan(Instant deadline) = 0;

@@ -42,6 +42,7 @@ cluster_units = {
     'planning/what_if.cpp',
     'state/command_codec.cpp',
     'state/commands.cpp',
+    'state/counter_slots.cpp',
     'state/plan_hash.cpp',
     'state/state.cpp',
     'state/state_check.cpp',

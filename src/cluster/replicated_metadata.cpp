@@ -7,11 +7,14 @@
 #include "cluster/state/state_codec.hpp"
 #include "cluster/state/state_view.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/inbox.hpp"
 
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <deque>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -376,6 +379,27 @@ Task<Result<Epoch>> ReplicatedMetadata::ask_applied(NodeId node, Epoch epoch, In
   if (*applied < epoch)
     co_return Error{ErrorCode::timeout, "the node is lagging behind the metadata log"};
   co_return *applied;
+}
+
+Task<void> ReplicatedMetadata::announce(Epoch epoch, Instant deadline) {
+  const std::shared_ptr<const State> known = state();
+  Loop& loop = impl_->parts.loop;
+  const auto replies = std::make_shared<Inbox<bool>>(loop.clock());
+  // A call may end after this coroutine.
+  const auto on_reply = [weak = std::weak_ptr(replies)](const Result<Message>& reply) {
+    if (const auto inbox = weak.lock()) inbox->send(reply.has_value());
+  };
+  std::size_t pending = 0;
+  for (const auto& [id, other] : known->members) {
+    if (id == impl_->parts.self || other.lost || !loop.peers().reachable(id)) continue;
+    loop.peers().send(id, PeerLane::control, encode_epoch(MessageKind::reach, epoch), deadline,
+                      on_reply);
+    ++pending;
+  }
+  for (; pending > 0; --pending) {
+    const std::optional<bool> replied = co_await replies->next(deadline);
+    if (!replied.has_value()) break;
+  }
 }
 
 raft::Members first_members(const State& founding) {

@@ -70,6 +70,9 @@ class ReplicatedMetadata final : public Metadata {
   /// of Peers::call; timeout too when the node is behind for so long.
   Task<Result<Epoch>> ask_applied(NodeId node, Epoch epoch, Instant deadline);
 
+  /// Waits until every other member that is reachable has applied `epoch`, or until the deadline.
+  Task<void> announce(Epoch epoch, Instant deadline);
+
   /// Answers Raft's messages and those of cluster_wire.hpp. A stranger (node 0) may only join.
   Task<Message> answer(NodeId from, Message request, Instant deadline);
 

@@ -47,6 +47,10 @@ Task<Result<cluster::Applied>> NodeAdministration::carry_out(cluster::CommandBod
   return on_executor(loop_.executor(), propose_here(std::move(body), std::move(who), deadline));
 }
 
+Task<void> NodeAdministration::announce(Epoch epoch, Instant deadline) {
+  return on_executor(loop_.executor(), control_.metadata().announce(epoch, deadline));
+}
+
 Task<Planned> NodeAdministration::plan(Instant deadline) {
   return on_executor(loop_.executor(), plan_here(deadline));
 }

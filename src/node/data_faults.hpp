@@ -36,7 +36,7 @@ class DataFaults {
       faults.push_back({.code = "keys_retained",
                         .text = "holds keys that were written before bucket " + retaining +
                                 " was configured and that it now rejects, so they cannot be read: "
-                                "relax the limit that the log names",
+                                "the log names the limit or type that must change",
                         .fix = "ouro node logs --level warn"});
     if (faults != current())
       faults_.publish(std::make_shared<const std::vector<api::NodeFault>>(std::move(faults)));

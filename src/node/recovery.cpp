@@ -2,6 +2,7 @@
 
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/command_codec.hpp"
+#include "cluster/state/counter_slots.hpp"
 #include "cluster/state/state_codec.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/storage.hpp"
@@ -58,6 +59,11 @@ std::vector<cluster::Contact> contacts_of(const Standing& standing) {
   return contacts;
 }
 
+std::string slot_retirement(const Standing& standing, std::uint64_t random) {
+  if (!standing.state || standing.state->feature_level < cluster::types_level) return {};
+  return cluster::encode_command({cluster::RetireSlots{cluster::random_first_slot(random)}, {}});
+}
+
 Result<Standing> look(engine::Db& meta) {
   Standing standing;
   const auto identity = cluster::read_identity(meta, system_table);
@@ -111,6 +117,7 @@ Result<Takeover> take_over(engine::Db& meta, raft::GroupId group, bool from_back
   std::erase(forced.others, forced.self);
   forced.group = group;
   forced.dry_run = false;
+  forced.command = slot_retirement(*before, group);
   // First: a node that was repaired before would else give this log up when it starts.
   if (const Status noted = note_new_group(meta, group); !noted) return noted.error();
   const auto done = raft::force_members(meta, raft_table, forced);

@@ -11,7 +11,9 @@
 #include "engine/db.hpp"
 #include "raft/recovery.hpp"
 
+#include <cstdint>
 #include <optional>
+#include <string>
 
 namespace ouro::node {
 
@@ -56,5 +58,9 @@ Status wait_for(engine::Db& meta, const Takeover& leader, bool accept_log_loss);
 /// Before take_over() or wait_for() on a directory that was restored from a backup, whose later
 /// runs other directories may know of: lifts a refusal of it, and makes its next run the newest.
 Status accept_backup(engine::Db& meta);
+
+/// The command to append to a log that may have lost entries, so that no counter slot that they
+/// assigned is assigned again. Empty if the cluster's feature level has no slots.
+std::string slot_retirement(const Standing& standing, std::uint64_t random);
 
 }  // namespace ouro::node

@@ -89,6 +89,13 @@ Status forget(engine::Db& meta, const Result<Standing>& standing, const NodeConf
   return raft::forget_promises(meta, raft_table, number);
 }
 
+/// For a log that stays although it may have been cut short.
+Status retire_slots(engine::Db& meta, const Standing& standing, Random& random) {
+  std::string command = slot_retirement(standing, random.next());
+  if (command.empty()) return {};
+  return raft::force_command(meta, raft_table, standing.identity.node, std::move(command));
+}
+
 }  // namespace
 
 Status forget_after_repair(const Storage& storage, FileSystem& files, const NodeConfig& config,
@@ -108,6 +115,8 @@ Status forget_after_repair(const Storage& storage, FileSystem& files, const Node
   if (*promised)
     if (const Status forgotten = forget(meta, standing, config, random); !forgotten)
       return forgotten;
+  if (!*promised && standing)
+    if (const Status retired = retire_slots(meta, *standing, random); !retired) return retired;
   if (const Status noted = record_disk_doubt(meta, DiskDoubt::rolled_back); !noted) return noted;
   const Status skipped = cluster::skip_runs(meta, system_table, runs_left_out);
   if (!skipped) return skipped;

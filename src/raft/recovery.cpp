@@ -65,16 +65,39 @@ Result<Survey> force_members(engine::Db& db, engine::TableId table, const Forced
   if (const Status sound = check_forced(forced, hard, log); !sound) return sound.error();
 
   const Configuration members{{forced.self}, {}, forced.others};
-  hard = {forced.group, hard.term + 1, no_node, log.last() + 1};
-  const Entry entry{log.last() + 1, hard.term, EntryKind::configuration,
-                    SharedBytes(encode_configuration(members))};
-  log.append(entry);
+  const Term term = hard.term + 1;
+  std::vector<Entry> entries;
+  entries.push_back(
+      {log.last() + 1, term, EntryKind::configuration, SharedBytes(encode_configuration(members))});
+  if (!forced.command.empty())
+    entries.push_back(
+        {log.last() + 2, term, EntryKind::command, SharedBytes(std::string(forced.command))});
+  for (const Entry& entry : entries) log.append(entry);
+  hard = {forced.group, term, no_node, log.last()};
   if (!forced.dry_run) {
-    const Ready ready{hard, std::nullopt, {entry}, log.first(), log.last(), true};
+    const Ready ready{hard, std::nullopt, entries, log.first(), log.last(), true};
     const auto written = db.commit_sync(storage.batch(ready), engine::Durability::disk);
     if (!written) return written.error();
   }
   return survey_of(hard, log);
+}
+
+Status force_command(engine::Db& db, engine::TableId table, NodeId self, std::string command) {
+  Storage storage(db, table);
+  auto stored = load(storage);
+  if (!stored) return stored.error();
+  const HardState before = stored->hard;
+  Log log(std::move(stored->snapshot), std::move(stored->entries));
+  const bool alone =
+      !log.configuration().is_joint() && log.configuration().voters == std::vector<NodeId>{self};
+  if (!alone || before.forgot != 0) return {};
+
+  const HardState hard{before.group, before.term + 1, no_node, log.last() + 1};
+  const Entry entry{hard.commit, hard.term, EntryKind::command, SharedBytes(std::move(command))};
+  log.append(entry);
+  const Ready ready{hard, std::nullopt, {entry}, log.first(), log.last(), true};
+  const auto written = db.commit_sync(storage.batch(ready), engine::Durability::disk);
+  return written ? Status() : Status(written.error());
 }
 
 Status forget_log(engine::Db& db, engine::TableId table, GroupId group) {

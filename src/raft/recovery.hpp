@@ -11,6 +11,7 @@
 #include "engine/db.hpp"
 #include "raft/types.hpp"
 
+#include <string>
 #include <vector>
 
 namespace ouro::raft {
@@ -35,7 +36,8 @@ struct ForcedMembers {
   std::vector<NodeId> others;  ///< The other survivors, ascending: learners afterwards.
   /// A new random number: nodes that are thought lost and come back are not listened to.
   GroupId group = 0;
-  bool dry_run = true;  ///< Change nothing, say what it would be.
+  bool dry_run = true;       ///< Change nothing, say what it would be.
+  std::string command = {};  ///< Unless it is empty, the new group commits it first.
 };
 
 /// Ends the old group here and begins a new one with the same log, all of which then counts as
@@ -43,6 +45,10 @@ struct ForcedMembers {
 /// survivor has is lost. Returns the survey afterwards. Errors: invalid_argument (self is no
 /// member, a node twice, no new group), those of survey() and of the engine.
 Result<Survey> force_members(engine::Db& db, engine::TableId table, const ForcedMembers& forced);
+
+/// Commits `command` in a new term if `self` could elect itself: it is the only voter, and is not
+/// waiting for a leader's log. Otherwise does nothing. Errors: those of survey() and of the engine.
+Status force_command(engine::Db& db, engine::TableId table, NodeId self, std::string command);
 
 /// Empties the table and makes the node wait for `group`, the one that force_members() began
 /// elsewhere: it neither founds a group nor follows another again, not even its old one. All or

@@ -61,6 +61,10 @@ class FakeAdministration final : public ouro::cluster::Administration {
     deadline = until;
     co_return applied;
   }
+  ouro::Task<void> announce(ouro::Epoch epoch, ouro::Instant) override {
+    announced = epoch;
+    co_return;
+  }
   ouro::Task<ouro::Result<ouro::cluster::TopologyPlan>> plan(ouro::Instant until) override {
     deadline = until;
     co_return planned;
@@ -89,6 +93,7 @@ class FakeAdministration final : public ouro::cluster::Administration {
   ouro::Result<ouro::cluster::TopologyPlan> planned = ouro::cluster::TopologyPlan();
 
   std::optional<ouro::cluster::CommandBody> asked;
+  std::optional<ouro::Epoch> announced;
   std::optional<std::uint64_t> committed;
   std::string who;
   ouro::Instant deadline;

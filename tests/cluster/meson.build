@@ -34,4 +34,6 @@ suites += {'cluster': [
     'apply_strong_test.cpp',
     'apply_backup_test.cpp',
     'zone_round_trips_test.cpp',
+    'apply_types_test.cpp',
+    'counter_slots_test.cpp',
   ), [cluster, sim]]}

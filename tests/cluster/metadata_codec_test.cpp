@@ -60,7 +60,8 @@ std::vector<CommandBody> every_command() {
           ReportShard{"b", 3, 7, 300, true},
           RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
           RaiseEra{900, "b"},
-          RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4}}};
+          RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4}},
+          RetireSlots{70000}};
 }
 
 State busy_state() {
@@ -217,10 +218,10 @@ TEST_CASE("no bytes behind a good checksum bring the decoder down") {
 }
 
 TEST_CASE("a command that older nodes could not read waits for the cluster's feature level") {
-  constexpr std::size_t level_1_kinds = 24;
+  constexpr std::size_t level_1_kinds = 24, level_2_kinds = 30;
   for (const CommandBody& body : every_command()) {
     CHECK(check_level(command(body), 1).has_value() == (body.index() < level_1_kinds));
-    CHECK(check_level(command(body), 2).has_value() != std::holds_alternative<RecordBackup>(body));
+    CHECK(check_level(command(body), 2).has_value() == (body.index() < level_2_kinds));
     CHECK(check_level(command(body), 3).has_value());
   }
   const Status refused = check_level(command(SealBoots{}), 0);

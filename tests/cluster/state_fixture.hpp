@@ -46,6 +46,23 @@ inline State founded(std::uint32_t nodes, std::uint32_t arcs = 16) {
   return *std::move(state);
 }
 
+/// registration() of a build that supports feature level 3.
+inline Registration level_3_registration(std::uint64_t instance, Boot boot = 1) {
+  Registration newer = registration(instance, boot);
+  newer.features.max = 3;
+  return newer;
+}
+
+/// A cluster at `level` whose members support feature level 3.
+inline State founded_at(std::uint32_t level, std::uint32_t nodes, std::uint32_t arcs = 16) {
+  Founding newer = founding(nodes, arcs);
+  newer.feature_level = level;
+  for (Founder& founder : newer.founders) founder.member.features.max = 3;
+  Result<State> state = found(newer);
+  REQUIRE(state.has_value());
+  return *std::move(state);
+}
+
 inline Command command(CommandBody body) { return {std::move(body), {"ann", 5}}; }
 
 /// Applies what must succeed.

@@ -14,7 +14,8 @@ using namespace testing;
 
 class Commands {
  public:
-  explicit Commands(std::uint64_t seed) : random_(seed) {}
+  /// `typed`: nodes support feature level 3, and buckets may get types.
+  Commands(std::uint64_t seed, bool typed) : random_(seed), typed_(typed) {}
 
   SeededRandom& random() { return random_; }
 
@@ -151,11 +152,15 @@ class Commands {
   std::string any_zone() { return std::string(1, static_cast<char>('a' + random_.below(3))); }
   std::string any_bucket() { return "b" + std::to_string(random_.below(4)); }
   Seat any_seat() { return {any_zone(), static_cast<std::uint32_t>(1 + random_.below(3))}; }
-  Registration new_registration() { return registration(1000 + random_.below(40)); }
+  Registration registration_of(std::uint64_t instance, Boot boot) const {
+    return typed_ ? level_3_registration(instance, boot) : registration(instance, boot);
+  }
+  Registration new_registration() { return registration_of(1000 + random_.below(40), 1); }
   BucketProperties any_properties() {
     BucketProperties properties;
     properties.n = random_.one_in(2) ? 3 : static_cast<unsigned>(random_.below(9));
     properties.w = static_cast<unsigned>(random_.below(3));
+    if (typed_ && random_.one_in(2)) properties.type = BucketType(random_.below(4));
     return properties;
   }
   CommandBody any_backup() {
@@ -167,10 +172,11 @@ class Commands {
     const Member* known = member(state, node);
     const std::uint64_t instance = known != nullptr ? known->instance : 1 + random_.below(50);
     const Boot boot = known != nullptr ? known->boot : 1;
-    return Register{node, registration(instance, boot + static_cast<Boot>(random_.below(3)))};
+    return Register{node, registration_of(instance, boot + static_cast<Boot>(random_.below(3)))};
   }
 
   SeededRandom random_;
+  bool typed_;
 };
 
 // Carries what runs forward to its end, or turned round where it would lose arcs. Nodes that cannot
@@ -193,10 +199,11 @@ struct Tally {
   std::map<std::string, int> refused;
 };
 
-void run(std::uint64_t seed, int steps, Tally& tally) {
-  CAPTURE(seed);
-  Commands commands(seed);
-  State state = founded(static_cast<std::uint32_t>(1 + commands.random().below(4)), 8);
+void run(std::uint64_t seed, int steps, bool typed, Tally& tally) {
+  CAPTURE(seed, typed);
+  Commands commands(seed, typed);
+  const auto nodes = static_cast<std::uint32_t>(1 + commands.random().below(4));
+  State state = typed ? founded_at(seed % 2 == 0 ? 2 : 3, nodes, 8) : founded(nodes, 8);
   State replica = state;
   for (int i = 0; i < steps; ++i) {
     CAPTURE(i);
@@ -219,6 +226,9 @@ void run(std::uint64_t seed, int steps, Tally& tally) {
       replica = *std::move(restored);
     }
     REQUIRE(replica.last_backup == state.last_backup);
+    REQUIRE(replica.counter_slots == state.counter_slots);
+    for (const auto& [bucket_name, known] : state.buckets)
+      REQUIRE(replica.buckets.at(bucket_name).properties.type == known.properties.type);
 
     const bool changed = applied && applied->changed;
     ++(changed ? tally.carried_out : tally.refused)[kind];
@@ -237,7 +247,8 @@ void run(std::uint64_t seed, int steps, Tally& tally) {
 
 TEST_CASE("no order of commands makes a state that contradicts itself") {
   Tally tally;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed, 300, tally);
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed, 300, false, tally);
+  for (std::uint64_t seed = 61; seed <= 90; ++seed) run(seed, 300, true, tally);
   // Every kind was both carried out and refused, or the model is blind.
   for (const char* kind :
        {"join",         "register",     "stage_leave",       "stage_replace", "stage_weight",

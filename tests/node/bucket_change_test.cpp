@@ -269,6 +269,33 @@ TEST_CASE("a key that turns up in a bucket which does not take it is kept until 
   CHECK_FALSE(is_reported());
 }
 
+TEST_CASE("a plain value that turns up in a typed bucket is retained until it has no type") {
+  for (const std::string type : {"document", "counter", "set"}) {
+    CAPTURE(type);
+    Cluster c(3);
+    write_cut_off(c, n3, "{}");
+    REQUIRE(c.configure(n1, R"({"type":")" + type + R"("})") == 201);
+    c.world.network().heal();
+    c.world.scheduler().run_for(60s);
+    RestoreFaults client(c.world, 1);
+    const HttpResponse overview = client.http_get(n1, "/v1/overview");
+    CHECK(overview.body.view().find("keys_retained") != std::string_view::npos);
+    REQUIRE(c.configure(n1, R"({"type":"value"})") == 200);  // so the typed bucket was empty
+    CHECK(c.world.wait(60s, [&] { return c.get(n1, 1) == "{}"; }));
+  }
+}
+
+TEST_CASE("every node knows a bucket's type as soon as the request that sets it returns") {
+  Cluster c;
+  for (const NodeId at : c.world.nodes())
+    for (const auto type : {cluster::BucketType::counter, cluster::BucketType::value}) {
+      const std::string word(cluster::name(type));
+      REQUIRE(c.configure(at, R"({"type":")" + word + R"("})") / 100 == 2);
+      for (const NodeId other : c.world.nodes())
+        CHECK(cluster::bucket(*c.world.state(other), "test").type == type);
+    }
+}
+
 TEST_CASE("a bucket stays where it is while the only node that knows of its key is cut off") {
   Hinted c;
   const NodeId alone = c.owners[0], other = c.owners[1];

@@ -80,6 +80,7 @@ TEST_CASE("later commands and optional fields keep their bytes") {
           "142 1d01016f630162070201050302/ 0 1");
   command(RaiseEra{900, "b"}, "142 1e01016f6384070162/ 0 1");
   command(RecordBackup{{"i", "d", 1, 2, 3, 4}}, "142 1f01016f630169016401020304/ 0 1");
+  command(RetireSlots{300}, "142 2001016f63ac02/ 0 1");
 }
 
 TEST_CASE("a snapshot in which every field is set keeps its bytes") {

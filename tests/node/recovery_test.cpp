@@ -164,6 +164,18 @@ TEST_CASE("two survivors of five go on by themselves, and the cluster is whole a
   CHECK(loss.cluster.carry_out(newcomer, cluster::StageWeight{n2, 2}, 20s));
 }
 
+TEST_CASE("a recovery reuses no counter slot, because the lost entries may have assigned it") {
+  Loss loss(8);
+  REQUIRE(loss.cluster.state(n1)->counter_slots.size() == 5);
+  loss.recover();
+  const auto state = loss.cluster.state(loss.follower);
+  REQUIRE(state->counter_slots.size() == 2);
+  for (const cluster::CounterSlot& slot : state->counter_slots) {
+    CHECK(slot.number >= cluster::StateLimits::counter_slots);
+    CHECK(slot.boot == state->members.at(slot.node).boot);
+  }
+}
+
 TEST_CASE("a lost voter that comes back after the recovery is not listened to") {
   Loss loss(3);
   loss.recover();

@@ -102,6 +102,10 @@ TEST_CASE("a node that is alone has promised nothing to anybody, and keeps its l
   REQUIRE(t.cluster.wait(30s, [&] { return t.cluster.ready(n1); }));
   CHECK(t.value(n1) == "v");
   t.put("k", "w");
+  // The repair may have lost entries that assigned counter slots.
+  const auto state = t.cluster.state(n1);
+  REQUIRE(state->counter_slots.size() == 1);
+  CHECK(state->counter_slots.front().number >= cluster::StateLimits::counter_slots);
 }
 
 }  // namespace

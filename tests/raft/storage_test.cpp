@@ -204,5 +204,21 @@ TEST_CASE("forced members are a new group with the same log, planned before it i
   CHECK(waiting->last == 0);
 }
 
+TEST_CASE("a forced command is committed with forced members, or by the only voter") {
+  Disk disk;
+  Storage storage(*disk.db, 0);
+  disk.write(storage, first_entries());
+  REQUIRE(force_members(*disk.db, 0, {id(1), {id(2)}, 10, false, "first"}));
+  CHECK(disk.load().hard.commit == 6);
+  CHECK(disk.load().entries.back().data.view() == "first");
+  REQUIRE(force_command(*disk.db, 0, id(2), "of a learner"));
+  CHECK(disk.load().entries.back().index == 6);
+  REQUIRE(force_command(*disk.db, 0, id(1), "second"));
+  const Stored stored = disk.load();
+  CHECK(stored.hard == HardState{10, 4, no_node, 7});
+  CHECK(stored.entries.back().term == 4);
+  CHECK(stored.entries.back().data.view() == "second");
+}
+
 }  // namespace
 }  // namespace ouro::raft::storage_test

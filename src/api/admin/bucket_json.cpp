@@ -51,6 +51,7 @@ void add_properties(Json& object, const BucketProperties& properties) {
   object["siblings_max"] = properties.siblings_max;
   object["value_max"] = properties.value_max;
   object["placement"] = properties.placement;
+  object["type"] = cluster::name(properties.type);
 }
 
 /// Numbers that are too large stay too large, for the cluster to refuse.
@@ -91,6 +92,20 @@ void read_words(JsonReader& reader, BucketProperties& properties) {
   if (reader.has("placement")) properties.placement = reader.text("placement");
 }
 
+/// Call it first: a typed bucket does not inherit the defaults that its type excludes.
+void read_type(JsonReader& reader, BucketProperties& properties) {
+  if (!reader.has("type")) return;
+  using enum cluster::BucketType;
+  const std::string word = reader.text("type");
+  for (const cluster::BucketType type : {value, document, counter, set})
+    if (word == cluster::name(type)) properties.type = type;
+  if (word != cluster::name(properties.type))
+    reader.fail("\"type\" must be value, document, counter or set");
+  if (properties.type == value) return;
+  properties.conflicts = cluster::Conflicts::siblings;
+  properties.require_context = false;
+}
+
 /// A strong bucket inherits only the defaults that apply to it.
 BucketProperties strong_defaults(const BucketProperties& defaults) {
   BucketProperties properties;
@@ -105,6 +120,7 @@ BucketProperties strong_defaults(const BucketProperties& defaults) {
 
 Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties properties) {
   if (reader.is_text("conflict", "strong")) properties = strong_defaults(properties);
+  read_type(reader, properties);
   read_count(reader, "shards", properties.shards);
   read_count(reader, "n", properties.n);
   read_quorum(reader, "r", properties.r);

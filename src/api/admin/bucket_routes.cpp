@@ -5,6 +5,7 @@
 #include "api/http/routes.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/quorum_needs.hpp"
+#include "cluster/state/rules.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
@@ -24,6 +25,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration command_time = 10s;
 constexpr Duration looking_time = 5s;
+constexpr Duration announcing_time = 1s;
 
 /// Carries out a command, and waits until this node works by it: who reads the answer may count on
 /// it here.
@@ -37,6 +39,23 @@ Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody 
   if (applied) call.caller.describe_change(applied->what);
   if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
   co_return applied;
+}
+
+bool has_type(const Services& with, const std::string& name) {
+  return cluster::bucket(*with.administration.state(), name).type != cluster::BucketType::value;
+}
+
+/// A node rejects an operation that the type in its own view lacks, without contacting a replica
+/// whose fence would make it catch up. So a change of type waits for the other nodes.
+Task<void> announce_type(const Services& with, Epoch epoch) {
+  return with.administration.announce(epoch, with.clock.now() + announcing_time);
+}
+
+/// Rejects an impossible type before the bucket is searched for keys and its writes are suspended.
+Status check_typed_bucket(const Services& with, const cluster::SetBucket& set) {
+  if (set.properties.type == cluster::BucketType::value) return {};
+  if (const Status valid = cluster::check_properties(set.properties); !valid) return valid;
+  return cluster::check_level({set, {}}, with.administration.state()->feature_level);
 }
 
 HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
@@ -127,11 +146,7 @@ bool asks_for_keys(const cluster::BucketProperties& a, const cluster::BucketProp
   const auto quorums = [](const cluster::BucketProperties& of) {
     return std::tuple(of.n, of.r, of.w, of.pr, of.pw);
   };
-  return a.placement != b.placement || quorums(a) != quorums(b);
-}
-
-bool same_place(const cluster::BucketProperties& a, const cluster::BucketProperties& b) {
-  return a.n == b.n && a.placement == b.placement;
+  return !same_place(a, b) || quorums(a) != quorums(b);
 }
 
 /// How many silent nodes may have keys of a bucket that matter, and that nobody else knows of? As
@@ -253,11 +268,14 @@ Task<HttpResponse> put_bucket(Call call) {
   Checked<cluster::BucketProperties> wanted =
       parse_properties(call.request.body.view(), with.administration.state()->defaults);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
-  const bool is_strong = is_strong_bucket(with, call.name.bucket);
-  if (!is_strong && wanted->conflicts == cluster::Conflicts::strong)
-    co_return co_await create_strong_bucket(std::move(call), *std::move(wanted));
-  const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
   cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
+  if (const Status possible = check_typed_bucket(with, set); !possible)
+    co_return problem_with_bucket(possible.error(), call.asked);
+  const bool is_strong = is_strong_bucket(with, call.name.bucket);
+  if (!is_strong && set.properties.conflicts == cluster::Conflicts::strong)
+    co_return co_await create_strong_bucket(std::move(call), std::move(set.properties));
+  const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
+  const bool typed = set.properties.type != cluster::BucketType::value || has_type(with, set.name);
   Status looked;
   if (!is_strong) looked = co_await look_into(call, set);
   if (!looked) co_return problem_with_bucket(looked.error(), call.asked);
@@ -266,6 +284,7 @@ Task<HttpResponse> put_bucket(Call call) {
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (hold != 0 && !(applied && applied->changed)) co_await release(call, hold);
   if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  if (typed) co_await announce_type(with, applied->epoch);
   const auto state = with.administration.state();
   co_return json_response(call.asked, bucket_json(*state, call.name.bucket), status);
 }
@@ -293,9 +312,11 @@ Task<HttpResponse> delete_bucket(Call call) {
                             ": it has neither keys nor properties, so there is nothing to drop"};
     co_return problem_with_bucket(unknown, call.asked);
   }
+  const bool typed = has_type(call.services, call.name.bucket);
   cluster::CommandBody command = cluster::DropBucket{call.name.bucket};
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  if (typed) co_await announce_type(call.services, applied->epoch);
   co_return new_response(204, call.asked);
 }
 

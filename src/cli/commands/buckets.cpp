@@ -65,8 +65,8 @@ std::set<std::string> unconfigured(const Json& document, std::set<std::string> u
 }
 
 std::string list_text(const Json& document, const std::set<std::string>& used) {
-  constexpr std::array<const char*, 8> shown{"n",   "r",          "w",     "conflict",
-                                             "ttl", "durability", "watch", "placement"};
+  constexpr std::array<const char*, 9> shown{"n",          "r",     "w",         "conflict", "ttl",
+                                             "durability", "watch", "placement", "type"};
   std::vector<std::vector<std::string>> rows{{"BUCKET"}};
   for (const char* const name : shown) {
     rows.front().emplace_back(name);
@@ -154,6 +154,10 @@ int set_bucket(const BucketArguments& arguments) {
   Json properties = Json::parse(present->body, nullptr, false);
   if (!properties.is_object())
     return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
+  // A new typed bucket does not inherit the defaults that its type excludes.
+  if (changes.contains("type") && changes.at("type") != "value" &&
+      !properties.value("configured", false))
+    for (const char* const excluded : {"conflict", "require_context"}) properties.erase(excluded);
   for (const char* const told : {"name", "configured", "change", "warnings", "as_of", "epoch"})
     properties.erase(told);
   if (changes.contains("conflict") && changes.at("conflict") == "strong")
@@ -251,8 +255,10 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "  ouro bucket set sessions ttl=3600 conflict=lww durability=os\n"
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
       "  ouro bucket set bank conflict=strong shards=8\n"
+      "  ouro bucket set profiles type=document      only while the bucket is empty\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
-      "  sloppy require_context watch ttl siblings_max value_max placement shards");
+      "  sloppy require_context watch ttl siblings_max value_max placement shards\n"
+      "  type (value, document, counter, set)");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   on_chosen(set, chosen, [arguments] { return set_bucket(*arguments); });

@@ -1,5 +1,6 @@
 // The closing of boots that ended (rule R14 of the replication model): metadata of arcs only.
 #include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/counter_slots.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -96,6 +97,18 @@ Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& o
                     std::exchange(closing.proof, {})};
   closing.sealed = 0;
   return told(state, origin, "cleanup of version metadata after node restarts finished");
+}
+
+Result<Applied> carry_out(State& state, const RetireSlots& retire, const Origin&) {
+  if (retire.first > first_slot_max)
+    return refuse(ErrorCode::invalid_argument,
+                  "counter slots cannot start above " + std::to_string(first_slot_max));
+  const std::string what = "counter slots start at " + std::to_string(retire.first);
+  if (retire.first == state.first_slot) return already(state, what);
+  begin(state);
+  state.first_slot = retire.first;
+  state.counter_slots.clear();
+  return untold(state, what);
 }
 
 }  // namespace apply_parts

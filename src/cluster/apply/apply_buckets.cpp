@@ -14,10 +14,6 @@
 namespace ouro::cluster::apply_parts {
 namespace {
 
-bool same_place(const BucketProperties& a, const BucketProperties& b) {
-  return a.n == b.n && a.placement == b.placement;
-}
-
 // What the audit tells: all that differs from the defaults.
 std::string text(const BucketProperties& properties) {
   const BucketProperties usual;
@@ -32,6 +28,7 @@ std::string text(const BucketProperties& properties) {
   tell("ttl", properties.ttl_seconds, usual.ttl_seconds);
   tell("siblings_max", properties.siblings_max, usual.siblings_max);
   tell("value_max", properties.value_max, usual.value_max);
+  if (properties.type != BucketType::value) text += " type=" + std::string(name(properties.type));
   if (properties.conflicts == Conflicts::lww) text += " conflict=lww";
   if (properties.durability == Durability::os) text += " durability=os";
   if (properties.durability == Durability::memory) text += " durability=memory";
@@ -55,6 +52,13 @@ Error keeps_placement(const std::string& name) {
                 "bucket " + name +
                     " has keys, and placement can only change while a bucket is empty: copy the "
                     "keys into a bucket with the new placement, or truncate this one first");
+}
+
+Error keeps_type(const std::string& bucket, BucketType type) {
+  return refuse(ErrorCode::invalid_argument,
+                "bucket " + bucket + " has keys of type " + std::string(name(type)) +
+                    ", and type can only change while a bucket is empty: keep the type, use "
+                    "another bucket, or truncate this one first");
 }
 
 Status check_room(const State& state, const BucketProperties& present) {
@@ -96,6 +100,7 @@ Result<Applied> change_bucket(State& state, const std::string& name, BucketPrope
                               const Origin& origin) {
   BucketProperties present = bucket(state, name);
   if (wanted.placement != present.placement) return keeps_placement(name);
+  if (wanted.type != present.type) return keeps_type(name, present.type);
   if (state.change)
     return refuse(ErrorCode::busy, "another change is running (began at epoch " +
                                        std::to_string(state.change->began) +
@@ -275,8 +280,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
 }
 
 Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin) {
-  if (set.properties.conflicts == Conflicts::strong) return no_strong_defaults();
-  if (const Status checked = check_properties(set.properties); !checked) return checked.error();
+  if (const Status checked = check_defaults(set.properties); !checked) return checked.error();
   const std::string what = "defaults: " + text(set.properties);
   if (!same_place(set.properties, state.defaults))
     return refuse(ErrorCode::invalid_argument,

@@ -4,6 +4,7 @@
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/boot_numbers.hpp"
+#include "cluster/state/counter_slots.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
@@ -230,6 +231,7 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   Member& member = state.members[node];
   member.name = name;
   take_over(member, join.registration, epoch);
+  assign_counter_slot(state, node);
   if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
   state.staged_at = epoch;
@@ -256,6 +258,7 @@ Result<Applied> carry_out(State& state, const Register& begun, const Origin& ori
 
   const Epoch epoch = begin(state);
   take_over(member, registration, epoch);
+  assign_counter_slot(state, begun.node);
   Applied applied = told(state, origin,
                          title(state, begun.node) + " started boot " + std::to_string(member.boot) +
                              " at " + member.host + ":" + std::to_string(member.peer_port));
@@ -318,6 +321,7 @@ Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Or
   begin(state);
   state.feature_level = feature.level;
   if (state.founding_id == 0) state.founding_id = derive_founding_id(state);
+  for (const auto& [node, member] : state.members) assign_counter_slot(state, node);
   return told(state, origin, "the feature level is now " + std::to_string(feature.level));
 }
 

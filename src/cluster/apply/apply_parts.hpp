@@ -69,6 +69,7 @@ Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& o
 
 Result<Applied> carry_out(State& state, const SealBoots& seal, const Origin& origin);
 Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& origin);
+Result<Applied> carry_out(State& state, const RetireSlots& retire, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& origin);

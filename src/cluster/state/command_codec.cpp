@@ -63,6 +63,7 @@ void fields(auto& io, RecoverShards& v) {
 }
 void fields(auto& io, RaiseEra& v) { io(v.above, bucket_name_field(v.bucket)); }
 void fields(auto& io, RecordBackup& v) { io(v.backup); }
+void fields(auto& io, RetireSlots& v) { io(v.first); }
 
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {

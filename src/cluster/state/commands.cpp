@@ -1,5 +1,7 @@
 #include "cluster/state/commands.hpp"
 
+#include "cluster/state/counter_slots.hpp"
+
 #include <array>
 #include <string>
 
@@ -19,7 +21,7 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"double_arcs", 1},    {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
      {"close_names", 1},    {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1},
      {"set_node_key", 2},   {"change_access", 2},     {"create_strong", 2},   {"report_shard", 2},
-     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3}}};
+     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3},   {"retire_slots", 3}}};
 
 }  // namespace
 
@@ -33,6 +35,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (joins != nullptr && !joins->key.empty()) kind.level = 2;
   const auto* const sets = std::get_if<SetBucket>(&command.body);
   if (sets != nullptr && sets->properties.conflicts == Conflicts::strong) kind.level = 2;
+  if (sets != nullptr && sets->properties.type != BucketType::value) kind.level = types_level;
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) kind.level = 3;
   if (level >= kind.level) return {};

@@ -124,10 +124,10 @@ enum class BucketContent : std::uint8_t {
   unseen,
 };
 
-/// Configures a bucket. What has no keys begins anew where that is needed for n and placement.
-/// Where there are keys placement must stay, and other quorums or another n come into force when
-/// all that was acknowledged is where they ask for it: that is a change as one of nodes is, one at
-/// a time. Of `properties` generations and family are ignored: the log gives them.
+/// Configures a bucket. What has no keys begins anew where that is needed for n, placement and
+/// type. Where there are keys placement and type must stay, and other quorums or another n come
+/// into force when all that was acknowledged is where they ask for it: that is a change as one of
+/// nodes is, one at a time. Of `properties` generations and family are ignored: the log gives them.
 struct SetBucket {
   std::string name;
   BucketProperties properties;
@@ -243,12 +243,18 @@ struct RecordBackup {
   BackupRecord backup{};
 };
 
+/// The log may have lost entries that assigned counter slots, so no slot is used again: the table
+/// is emptied and numbered from `first` on. Only a recovery appends this (node/recovery.hpp).
+struct RetireSlots {
+  std::uint32_t first = 0;
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
-                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup>;
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots>;
 
 struct Command {
   CommandBody body;

@@ -59,11 +59,21 @@ Status check_strong_properties(const BucketProperties& properties) {
   return {};
 }
 
-}  // namespace
-
-Error no_strong_defaults() {
-  return invalid("the defaults cannot be strong: create each strong bucket by name");
+Status check_type(const BucketProperties& properties) {
+  if (properties.type == BucketType::value) return {};
+  const std::string type = "type=" + std::string(name(properties.type));
+  if (properties.conflicts != Conflicts::siblings)
+    return invalid(type + " cannot be combined with conflict=" +
+                   (properties.conflicts == Conflicts::lww ? "lww" : "strong") +
+                   ", because the type merges concurrent writes: choose one of the two");
+  if (properties.require_context)
+    return invalid(type +
+                   " cannot be combined with require_context, because typed buckets use no "
+                   "contexts: choose one of the two");
+  return {};
 }
+
+}  // namespace
 
 Error invalid(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
@@ -99,6 +109,7 @@ Status check_address(std::string_view host, std::uint16_t http_port, std::uint16
 }
 
 Status check_properties(const BucketProperties& properties) {
+  if (const Status typed = check_type(properties); !typed) return typed;
   if (properties.n < 1 || properties.n > StateLimits::n)
     return invalid("n is " + std::to_string(properties.n) + ": it must be 1 to " +
                    std::to_string(StateLimits::n));
@@ -127,6 +138,14 @@ Status check_properties(const BucketProperties& properties) {
     return invalid("the placement delimiter may have up to " +
                    std::to_string(StateLimits::name_bytes) + " bytes");
   return check_strong_properties(properties);
+}
+
+Status check_defaults(const BucketProperties& defaults) {
+  if (defaults.conflicts == Conflicts::strong)
+    return invalid("the defaults cannot be strong: create each strong bucket by name");
+  if (defaults.type != BucketType::value)
+    return invalid("the defaults cannot have a type: set it on each bucket by name");
+  return check_properties(defaults);
 }
 
 Status check_origin(const Origin& origin) {

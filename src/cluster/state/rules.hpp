@@ -12,7 +12,6 @@ namespace ouro::cluster {
 
 /// Error invalid_argument.
 Error invalid(std::string message);
-Error no_strong_defaults();
 
 /// Each: nothing, or Error invalid_argument that names what does not fit and what would.
 Status check_node_name(std::string_view name);
@@ -22,6 +21,8 @@ Status check_address(std::string_view host, std::uint16_t http_port, std::uint16
 /// True for addresses that no other machine can reach: 127.0.0.0/8, ::1 and localhost.
 bool is_loopback(std::string_view host);
 Status check_properties(const BucketProperties& properties);
+/// check_properties(), and that the defaults are neither strong nor typed.
+Status check_defaults(const BucketProperties& defaults);
 Status check_origin(const Origin& origin);
 Status check_registration(const Registration& registration);
 /// Whether a build can be in a cluster of the level; Error unsupported if it cannot.

@@ -17,9 +17,23 @@ void fields(auto& io, Registration& v) {
      v.http_port, v.peer_port, v.features);
 }
 
+/// One number for both, so that the bytes of a bucket without a type are those of earlier releases,
+/// which reject all others.
+void conflicts_and_type_fields(auto& io, BucketProperties& v) {
+  constexpr unsigned type_factor = 4;
+  unsigned both = static_cast<unsigned>(v.conflicts) + type_factor * static_cast<unsigned>(v.type);
+  io(both);
+  io.require(both % type_factor <= static_cast<unsigned>(Conflicts::strong) &&
+             both / type_factor <= static_cast<unsigned>(BucketType::set));
+  if (!io.decoding) return;
+  v.conflicts = static_cast<Conflicts>(both % type_factor);
+  v.type = static_cast<BucketType>(both / type_factor);
+}
+
 void fields(auto& io, BucketProperties& v) {
-  io(v.n, v.r, v.w, v.pr, v.pw, at_most(v.conflicts, Conflicts::strong),
-     at_most(v.durability, Durability::memory), v.sloppy, v.require_context, v.watch, v.ttl_seconds,
+  io(v.n, v.r, v.w, v.pr, v.pw);
+  conflicts_and_type_fields(io, v);
+  io(at_most(v.durability, Durability::memory), v.sloppy, v.require_context, v.watch, v.ttl_seconds,
      v.siblings_max, v.value_max, v.generation, at_most(v.placement, StateLimits::name_bytes));
   if (v.conflicts == Conflicts::strong) io(v.shards);
 }

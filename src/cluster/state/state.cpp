@@ -3,6 +3,7 @@
 #include "cluster/state/names.hpp"
 
 #include "base/check.hpp"
+#include "cluster/state/counter_slots.hpp"
 #include "cluster/state/rules.hpp"
 #include "ring/placement.hpp"
 
@@ -83,8 +84,7 @@ Result<State> found(const Founding& founding) {
     return invalid("the number of arcs is " + std::to_string(founding.arcs) +
                    ": it must be a power of two up to " + std::to_string(ring::arc_count_max));
   if (const Status checked = check_founders(founding); !checked) return checked.error();
-  if (const Status checked = check_properties(founding.defaults); !checked) return checked.error();
-  if (founding.defaults.conflicts == Conflicts::strong) return no_strong_defaults();
+  if (const Status checked = check_defaults(founding.defaults); !checked) return checked.error();
   if (const Status checked = check_origin(founding.origin); !checked) return checked.error();
 
   State state;
@@ -105,6 +105,7 @@ Result<State> found(const Founding& founding) {
     state.members.emplace(founder.id, std::move(member));
     state.next_node = std::max(state.next_node, NodeId(to_integer(founder.id) + 1));
   }
+  for (const auto& [node, member] : state.members) assign_counter_slot(state, node);
   state.audit.push_back({1, "the cluster was founded", founding.origin});
   return state;
 }

@@ -39,6 +39,7 @@ struct StateLimits {
   static constexpr std::size_t audit = 1000;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
   static constexpr std::size_t digests = (7 + own_families) * ring::arc_count_max;
+  static constexpr std::uint32_t counter_slots = 2 * members;  ///< Lets every member restart once.
   static constexpr std::uint32_t weight = 65535;
   static constexpr unsigned n = 7;
   static constexpr unsigned siblings = 64;
@@ -230,6 +231,9 @@ struct State {
   SharedMap<StrongBucket> strong;
   Era era = 0;                              ///< The highest that was issued.
   std::optional<BackupRecord> last_backup;  ///< From feature level 3 on.
+  /// Numbered consecutively from `first_slot`. Each names its last holder, also if that is closed.
+  std::vector<CounterSlot> counter_slots;
+  std::uint32_t first_slot = 0;  ///< Changed only by RetireSlots.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -2,6 +2,7 @@
 
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/counter_slots.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
@@ -30,6 +31,7 @@ class Checker {
     check_epochs();
     check_staged();
     check_buckets();
+    check_counter_slots();
     for (const auto& [name, bucket] : state_.strong) check_strong(name, bucket);
     // A ring can be made of sound tables only.
     if (state_.change && found_.empty()) check_change();
@@ -142,7 +144,7 @@ class Checker {
   void check_buckets() {
     std::set<std::uint64_t> generations;
     std::set<unsigned> families;
-    expect(check_properties(state_.defaults), "the defaults");
+    expect(check_defaults(state_.defaults), "the defaults");
     expect(state_.defaults.generation == 1, "the defaults have another generation");
     for (const auto& [name, since] : state_.held)
       expect(check_bucket_name(name) && since >= 1 && since <= state_.epoch,
@@ -153,6 +155,8 @@ class Checker {
       expect(bucket.properties.conflicts != Conflicts::strong || state_.strong.contains(name),
              "bucket " + name + " is strong and has no shards");
       if (!bucket.dropped) expect(check_properties(bucket.properties), "bucket " + name);
+      expect(!bucket.dropped || bucket.properties.type == BucketType::value,
+             "bucket " + name + " is dropped and has a type");
       expect(generation >= (bucket.dropped ? 2u : 1u) && generation < state_.next_generation,
              "bucket " + name + " has a generation never given");
       expect(generation == 1 || generations.insert(generation).second,
@@ -163,6 +167,29 @@ class Checker {
       expect(own == 0 || (birth_of(own) >= 1 && birth_of(own) < state_.next_birth &&
                           parent_of(own) >= 1 && families.insert(own).second),
              "bucket " + name + " has a family never given, or another's");
+    }
+  }
+
+  void check_counter_slots() {
+    const std::vector<CounterSlot>& slots = state_.counter_slots;
+    expect(slots.empty() || state_.feature_level >= types_level,
+           "there are counter slots below their feature level");
+    expect(slots.size() <= StateLimits::counter_slots && state_.first_slot <= first_slot_max,
+           "the counter slots exceed their range");
+    std::set<std::pair<NodeId, Boot>> holders;
+    std::uint32_t number = state_.first_slot;
+    for (const CounterSlot& slot : slots) {
+      const std::string name = "counter slot " + std::to_string(slot.number);
+      const Member* const holder = member(state_, slot.node);
+      const bool registered =
+          holder != nullptr ? slot.boot <= holder->boot : state_.removed.contains(slot.node);
+      const bool first_holder = slot.previous_node == NodeId{} && slot.previous_boot == 0;
+      expect(slot.number == number++, name + " is out of order");
+      expect(slot.boot != 0 && registered, name + " is held by a boot that never registered");
+      expect(holders.emplace(slot.node, slot.boot).second, name + " has the holder of another");
+      expect(slot.since >= 1 && slot.since <= state_.epoch, name + " was assigned in the future");
+      expect(first_holder || is_closed_boot(state_, slot.previous_node, slot.previous_boot),
+             name + " was taken from a boot that is not closed");
     }
   }
 
@@ -217,7 +244,7 @@ class Checker {
     const BucketProperties present = bucket(state_, change.name);
     return check_properties(change.properties) && change.properties.family() == present.family() &&
            change.properties.generation == present.generation &&
-           change.properties.former == present.former;
+           change.properties.former == present.former && change.properties.type == present.type;
   }
 
   void check_move(const ArcLists& lists, ring::Arc arc) {

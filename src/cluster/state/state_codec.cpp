@@ -52,6 +52,9 @@ void fields(auto& io, StrongBucket& v) {
   io(at_most(v.phase, StrongPhase::dropping), v.since, v.first_era, v.era, v.recovered_era,
      at_most(v.shards, shards_max));
 }
+void fields(auto& io, CounterSlot& v) {
+  io(v.number, v.node, v.boot, v.since, v.previous_node, v.previous_boot);
+}
 
 namespace {
 
@@ -102,7 +105,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool revokes = !state.access.revocations.empty();
+  const bool slotted = state.first_slot != 0 || !state.counter_slots.empty();
+  const bool revokes = slotted || !state.access.revocations.empty();
   const bool backed_up = revokes || state.last_backup.has_value();
   const bool sharded = backed_up || state.era != 0 || !state.strong.empty();
   const bool has_access = sharded || state.access.revision != 0;
@@ -127,6 +131,8 @@ void fields(auto& io, State& state) {
   if (io.trailing(backed_up)) io(state.last_backup);
   if (io.trailing(revokes))
     io(map_of(state.access.revocations, AccessLimits::revocations, at_most(key_fingerprint_size)));
+  if (io.trailing(slotted))
+    io(state.first_slot, at_most(state.counter_slots, StateLimits::counter_slots));
 }
 
 std::string encode_state(const State& state) {

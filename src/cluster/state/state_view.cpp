@@ -1,5 +1,7 @@
 #include "cluster/state/state_view.hpp"
 
+#include "cluster/state/counter_slots.hpp"
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,6 +47,7 @@ View view_of(const State& state, const View* previous) {
   parts.changed_at = state.changed_at;
   parts.feature_level = state.feature_level;
   parts.strong = state.strong;
+  parts.counter_slots = current_counter_slots(state);
   if (state.change) {
     parts.target = ring_of(state.change->target, state.epoch);
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);

@@ -41,6 +41,23 @@ enum class Conflicts : std::uint8_t {
   strong,    ///< There are none: Raft shards order all writes. Needs feature level 2.
 };
 
+/// What a bucket's keys hold. All but `value` merge concurrent writes by themselves, and need
+/// feature level 3.
+enum class BucketType : std::uint8_t { value, document, counter, set };
+
+constexpr std::string_view name(BucketType type) {
+  switch (type) {
+    case BucketType::document:
+      return "document";
+    case BucketType::counter:
+      return "counter";
+    case BucketType::set:
+      return "set";
+    default:
+      return "value";
+  }
+}
+
 /// What a replica must have done before it says that it has a write.
 enum class Durability : std::uint8_t {
   disk,    ///< Synced: it survives loss of power.
@@ -71,11 +88,18 @@ struct BucketProperties {
   /// may still turn up there (kv/repair/former_keys.hpp). 0: none.
   std::uint64_t former = 0;
   unsigned shards = 0;  ///< Of a strong bucket; 0 for all others.
+  BucketType type = BucketType::value;
 
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : n; }
   bool operator==(const BucketProperties&) const = default;
 };
+
+/// Whether keys are stored in the same places and the same form. If not, an empty bucket that
+/// changes from one to the other begins a new generation.
+inline bool same_place(const BucketProperties& a, const BucketProperties& b) {
+  return a.n == b.n && a.placement == b.placement && a.type == b.type;
+}
 
 /// How far an arc has come on its way from the owners of before a change to those after it. A list
 /// comes from the whole table of before or the whole table of after: a walk over a half-changed one
@@ -112,6 +136,19 @@ struct Terms {
   const BucketProperties& joint;  ///< Whose quorums Replicas::joint needs.
 };
 
+/// The name under which one boot keeps its shares of counters (kv/types/counter.hpp). A slot gets a
+/// new holder only after the previous one was closed, so slots are as few as unclosed boots.
+struct CounterSlot {
+  std::uint32_t number = 0;
+  NodeId node{};  ///< The holder.
+  Boot boot = 0;
+  Epoch since = 0;         ///< When the holder got it. Greater for each holder.
+  NodeId previous_node{};  ///< The holder before; 0 if there was none.
+  Boot previous_boot = 0;
+
+  bool operator==(const CounterSlot&) const = default;
+};
+
 /// What a View is made of.
 struct ViewParts {
   std::uint64_t cluster = 0;    ///< The cluster's id: nodes of different ones never talk.
@@ -132,6 +169,8 @@ struct ViewParts {
   std::set<std::string, std::less<>> by_defaults = {};
   std::uint32_t feature_level = feature_level_min;
   SharedMap<StrongBucket> strong = {};
+  /// Of the boot that each member has registered last, if that has one.
+  std::map<NodeId, CounterSlot> counter_slots = {};
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.

@@ -7,6 +7,7 @@
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -32,6 +33,16 @@ std::uint64_t seconds_left(const Sibling& value, WallTime now) {
   return value.expires == 0 ? 0 : (value.expires - now + one - 1) / one;
 }
 
+Failure plain_value_in(cluster::BucketType type) {
+  Failure failure;
+  failure.code = FailureCode::wrong_type;
+  failure.detail =
+      "it is a plain value, and the bucket has type=" + std::string(cluster::name(type)) +
+      ": to recover it, delete the bucket's other keys and set type=value; "
+      "truncating the bucket discards it";
+  return failure;
+}
+
 }  // namespace
 
 struct FormerKeys::Key {
@@ -44,8 +55,7 @@ struct FormerKeys::Key {
   Key(const std::shared_ptr<const cluster::View>& view, KeyName of)
       : name(std::move(of)), present(place(view, name)) {
     const cluster::BucketProperties& defaults = view->defaults();
-    const ring::Token token = ring::token_of(view->hash_seed(), name.bucket,
-                                             ring::placement_part(name.key, defaults.placement));
+    const ring::Token token = token_of_key(view->hash_seed(), name.bucket, defaults, name.key);
     arc = {view->arc_of(token), defaults.family(), view->ring().arc_count()};
     data_key = kv::data_key({token, name.bucket, present.bucket->former, name.key});
   }
@@ -126,6 +136,9 @@ Task<Status> FormerKeys::move_key(const Key& key) {
 }
 
 Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value) {
+  // A former generation followed the defaults, which have no type.
+  if (key.present.bucket->type != cluster::BucketType::value)
+    co_return plain_value_in(key.present.bucket->type);
   const Instant deadline = parts_.with.loop.clock().now() + moved_within;
   // It gets a new stamp, by which it would win against what was written after it.
   if (key.present.bucket->conflicts == cluster::Conflicts::lww) {

@@ -4,6 +4,7 @@
 // while a node is silent. That node may have taken a write with w=1. So the former generation is
 // not swept: it is replicated as the defaults say, and the first owner of each key in it writes the
 // key into the new one, as a client that knew of nothing there, and deletes it in the former.
+// A typed bucket takes no such key, so there the key is retained and reported.
 // (docs/decisions/0018-former-bucket-generations.md)
 #pragma once
 

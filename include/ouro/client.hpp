@@ -10,6 +10,7 @@
 #include <ouro/sdk/lease.hpp>
 #include <ouro/sdk/lock.hpp>
 #include <ouro/sdk/log.hpp>
+#include <ouro/sdk/members.hpp>
 #include <ouro/sdk/operation.hpp>
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/scan.hpp>

@@ -56,6 +56,15 @@ class ClientCluster(ClusterTest):
         cls.cluster.kill("n1")
 
     @classmethod
+    def kill_proxied(cls):
+        cls.cluster.kill("n2")
+
+    @classmethod
+    def restart_proxied(cls):
+        cls.cluster.start_node("n2")
+        cls.wait_for_nodes()
+
+    @classmethod
     def restart_seed(cls):
         cls.cluster.start_node("n1")
         cls.wait_for_nodes()

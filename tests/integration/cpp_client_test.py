@@ -9,7 +9,8 @@ from cluster import main
 
 class CppClient(ClientCluster):
     def test_every_case_passes(self):
-        self.proxy.commands.update(kill=self.kill_seed, restart=self.restart_seed, admin=self.admin)
+        self.proxy.commands.update(kill=self.kill_seed, restart=self.restart_seed, admin=self.admin,
+                                   kill_proxied=self.kill_proxied, restart_proxied=self.restart_proxied)
         settings = {"SEED": self.seed, "PROXY_PORT": str(self.proxy.server_port), "TOKEN": self.token,
                     "CA": self.ca_file, "OTHER_CA": self.other_ca_file, "CERT": self.cert_file, "KEY": self.key_file,
                     "READER_TOKEN": self.reader_token, "FOLDER": self.temporary,

@@ -71,6 +71,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif action.startswith("item_"):
             results = [problem(action.removeprefix("item_"))] * len(json.loads(body)["ops"])
             self.respond(200, json.dumps({"results": results}).encode())
+        elif action == "huge_sum":
+            self.respond(200, str(2**70).encode())
         elif action in ("gateway", "garble"):
             self.respond(502 if action == "gateway" else 200, b"<html>")
         else:
@@ -80,14 +82,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.rfile.read(1)  # until the client gives up
             self.close_connection = True
 
-    do_GET = do_PUT = do_POST = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = serve
 
 
 class FaultProxy(http.server.ThreadingHTTPServer):
     """A program in another process calls `commands` with POST /control/NAME, one argument per line of the body.
 
     Actions: pass; drop (the response); lose (the request); hang; cut (the response short); gateway (a 502 page after
-    the node has responded); garble (a 200 page); those in PROBLEMS; and item_PROBLEM for each operation of a batch.
+    the node has responded); garble (a 200 page); huge_sum (a number beyond 64 bits); those in PROBLEMS; and
+    item_PROBLEM for each operation of a batch.
     """
 
     def __init__(self, node):

@@ -1,6 +1,6 @@
 # The steps of a user on real processes; each file starts clusters of its own on free ports.
 foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'http_client', 'interchange', 'many', 'metrics', 'notify', 'online_backup', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
-    'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'watch', 'watch_command']
+    'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'types', 'watch', 'watch_command']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()],
@@ -20,6 +20,10 @@ test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')]
 test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+# The ouro command on documents, counters and sets.
+test('types_cli_test', find_program('python3'), args: ['-B', files('types_cli_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 # Watches with values, and Ouro-TTL: keep.
 test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
@@ -35,6 +39,8 @@ test('bounds_test', find_program('python3'), args: ['-B', files('bounds_test.py'
 test('dashboard_data_test', find_program('python3'), args: ['-B', files('dashboard_data_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+test('types_backup_test', find_program('python3'), args: ['-B', files('types_backup_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
@@ -75,11 +81,11 @@ test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
 
 # The client libraries. client_packaging_test.py is slow, and is the stage `clients` of scripts/test.
 sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
-  'sdk_token_cases.cpp', 'sdk_application_cases.cpp',
+  'sdk_token_cases.cpp', 'sdk_application_cases.cpp', 'sdk_type_cases.cpp',
   link_with: catch_main,
   dependencies: [catch2, ouro_client_dep], override_options: ['optimization=0'])
 foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio', 'python_application', 'python_http',
-    'python_recipes', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
+    'python_recipes', 'python_types', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_SDK_CASES=' + sdk_cases.full_path(),
       'OURO_BUILD=' + meson.project_build_root()],

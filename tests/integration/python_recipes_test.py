@@ -97,6 +97,36 @@ class Recipes(ClusterTest):
         self.pool.submit(jobs.work, calls.put)
         self.assertEqual(calls.get(timeout=60), b"work")
 
+    def test_a_profile_keeps_concurrent_changes_of_different_fields(self):
+        profiles = recipe("user_profiles", "UserProfiles")(self.client)
+        profiles.change("ann", {"name": "Ann", "phone": "555", "settings": {"theme": "light"}})
+        list(self.pool.map(lambda fields: profiles.change("ann", fields),
+                           [{"phone": None}, {"settings": {"theme": "dark"}}, {"settings": {"language": "fr"}}]))
+        self.assertEqual(profiles.load("ann"), {"name": "Ann", "settings": {"theme": "dark", "language": "fr"}})
+        profiles.delete("ann")
+        self.assertIsNone(profiles.load("ann"))
+
+    def test_a_cart_keeps_a_product_that_is_added_during_checkout_and_lets_products_expire(self):
+        carts, orders = recipe("shopping_cart", "ShoppingCarts")(self.client), []
+        list(self.pool.map(lambda product: carts.add("ann", product), ["milk", "rice", "tea", "milk"]))
+        carts.remove("ann", "tea")
+
+        def order(products):
+            orders.append(products)
+            carts.add("ann", "salt")
+        carts.check_out("ann", order)
+        carts.check_out("bob", order)
+        self.assertEqual((orders, carts.contains("ann", "salt")), ([["milk", "rice"]], True))
+        recipe("shopping_cart", "ShoppingCarts")(self.client, lifetime=1).add("ann", "fish")
+        wait_until(lambda: carts.products("ann") == ["salt"], 60, "only the fish expires")
+
+    def test_the_view_counter_counts_every_concurrent_view_and_can_be_reset(self):
+        counter = recipe("view_counter", "ViewCounter")(self.client)
+        list(self.pool.map(counter.record, ["/home"] * 20 + ["/about"]))
+        self.assertEqual(counter.views_of(["/home", "/about", "/new"]), {"/home": 20, "/about": 1, "/new": 0})
+        counter.reset("/home")
+        self.assertEqual((counter.views("/home"), counter.record("/home"), counter.views("/home")), (0, 1, 1))
+
     def test_the_asyncio_program_in_the_manual_does_what_it_shows(self):
         program, = [block for block in documented("python") if "AsyncClient" in block]
         self.assertEqual(run(sys.executable, "-B", "-c", program, self.address, PYTHONPATH=str(SOURCES)),

@@ -1,6 +1,7 @@
 // The operations on the keys of one bucket.
 #pragma once
 
+#include <ouro/sdk/members.hpp>
 #include <ouro/sdk/operation.hpp>
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/scan.hpp>
@@ -33,16 +34,37 @@ class Bucket {
   /// watches, leases and locks inherit it. It is clamped to between 1 ms and one day.
   [[nodiscard]] Bucket with_timeout(std::chrono::milliseconds timeout) const;
 
-  /// A key that does not exist gives an Entry without values.
+  /// A key that does not exist gives an Entry without values. A document is JSON, a counter is a
+  /// decimal number that can exceed 64 bits, and a set is its first page: use members().
   [[nodiscard]] Outcome<Entry> get(std::string_view key, const ReadOptions& options = {}) const;
   [[nodiscard]] Outcome<Written> put(std::string_view key, std::string value,
                                      const WriteOptions& options = {}) const;
-  /// Also succeeds if the key does not exist.
+  /// Also succeeds if the key does not exist. For a set, a retry also removes the members added
+  /// meanwhile.
   [[nodiscard]] Outcome<void> remove(std::string_view key, const WriteOptions& options = {}) const;
-  /// Strong buckets: adds to a decimal number atomically and returns the sum. A TTL applies to a
-  /// new key.
+  /// Adds to a counter, or to a decimal number in a strong bucket, and returns the sum. A TTL
+  /// applies to a new key. Only a strong bucket's sum is atomic: two clients of a counter can get
+  /// the same one. If concurrent adds took a counter beyond 64 bits, the returned sum is clamped.
   [[nodiscard]] Outcome<std::int64_t> add(std::string_view key, std::int64_t amount,
                                           const WriteOptions& options = {}) const;
+
+  /// Applies a JSON merge patch (RFC 7396) to a document, or creates the document. The text is sent
+  /// unchanged, so its numbers stay exact. A TTL applies to a new key.
+  [[nodiscard]] Outcome<Written> patch(std::string_view key, std::string json,
+                                       const WriteOptions& options = {}) const;
+
+  /// Adds any number of members to a set. They are UTF-8 text. A TTL applies to each of them.
+  /// Atomic for each member only. The timeout applies to each request of up to 1000 members, and a
+  /// failure after the first request is outcome_unknown.
+  [[nodiscard]] Outcome<void> add_members(std::string_view key, std::vector<std::string> members,
+                                          const WriteOptions& options = {}) const;
+  /// Sent like add_members(). Also succeeds if a member is absent. A concurrent add wins.
+  [[nodiscard]] Outcome<void> remove_members(std::string_view key, std::vector<std::string> members,
+                                             const WriteOptions& options = {}) const;
+  [[nodiscard]] Outcome<bool> has_member(std::string_view key, std::string_view member,
+                                         const ReadOptions& options = {}) const;
+  /// An absent set is empty.
+  Members members(std::string_view key, const MembersOptions& options = {}) const;
 
   /// Read-modify-write. Returns the state that it wrote or kept.
   ///
@@ -50,12 +72,16 @@ class Bucket {
   /// Elsewhere `function` gets all siblings, and its result replaces exactly those. The newest
   /// value's content type and metadata are kept unless `options` has others, and the expiry is kept
   /// with `keep_ttl`. `options` must have no context, condition or idempotency key.
+  ///
+  /// For a document, a counter or a set it fails with wrong_type and does not call `function`,
+  /// because its write could overwrite a concurrent change.
   [[nodiscard]] Outcome<Entry> update(std::string_view key,
                                       const std::function<Change(const Entry&)>& function,
                                       const WriteOptions& options = {}) const;
 
-  /// Runs any number of gets, puts and removes, with one outcome for each. Not atomic; operations
-  /// on one key run in order. The timeout applies to each request of up to 1000 operations.
+  /// Runs any number of gets, puts, removes, patches and adds, with one outcome for each. Not
+  /// atomic; operations on one key run in order. The timeout applies to each request of up to 1000
+  /// operations.
   [[nodiscard]] std::vector<Outcome<OperationResult>> batch(
       const std::vector<Operation>& operations) const;
 
@@ -82,6 +108,8 @@ class Bucket {
   Bucket(std::shared_ptr<Transport> transport, std::string name)
       : transport_(std::move(transport)), name_(std::move(name)) {}
 
+  Outcome<void> change_members(std::string_view key, std::string_view field,
+                               std::vector<std::string> members, WriteOptions options) const;
   std::string fence_header() const;
   /// Marks the lock as lost if the failure shows that it is.
   Failure noted(Failure failure) const;

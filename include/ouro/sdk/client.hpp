@@ -36,7 +36,8 @@ struct ClientOptions {
   Logger log{};  ///< Empty: nothing is logged.
 };
 
-/// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}.
+/// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}, or
+/// {{"type", "document"}}.
 using BucketProperties = std::map<std::string, std::variant<bool, std::int64_t, std::string>>;
 
 /// All calls block. Safe to use from any number of threads; copies share the connections.

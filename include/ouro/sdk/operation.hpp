@@ -22,7 +22,7 @@ struct KeyRange {
 
 /// The server rejects an option that does not apply to the operation.
 struct Operation {
-  enum class Kind : std::uint8_t { get, put, remove, add, append };
+  enum class Kind : std::uint8_t { get, put, remove, add, append, patch };
 
   static Operation get(std::string key) { return {Kind::get, std::move(key)}; }
   static Operation put(std::string key, std::string value, WriteOptions options = {}) {
@@ -31,11 +31,15 @@ struct Operation {
   static Operation remove(std::string key, WriteOptions options = {}) {
     return {Kind::remove, std::move(key), {}, 0, std::move(options)};
   }
-  /// Transactions only.
+  /// Batches only. A merge patch of a document, or {"add":[...],"remove":[...]} for a set.
+  static Operation patch(std::string key, std::string json, WriteOptions options = {}) {
+    return {Kind::patch, std::move(key), std::move(json), 0, std::move(options)};
+  }
+  /// For a transaction or a batch.
   static Operation add(std::string key, std::int64_t amount) {
     return {Kind::add, std::move(key), {}, amount};
   }
-  /// Transactions only. A TTL applies to a new key.
+  /// The same with options. A TTL applies to a new key.
   static Operation add(std::string key, std::int64_t amount, WriteOptions options) {
     return {Kind::add, std::move(key), {}, amount, std::move(options)};
   }

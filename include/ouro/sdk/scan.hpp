@@ -1,10 +1,10 @@
 // Iteration over the keys of a bucket.
 #pragma once
 
+#include <ouro/sdk/iterator.hpp>
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/value.hpp>
 
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <iterator>
@@ -30,7 +30,7 @@ struct ScanOptions {
 
 struct Item {
   std::string key{};
-  Value value{};  ///< Its data is empty without ScanOptions::values.
+  Value value{};  ///< Its data is empty without ScanOptions::values, and for a set.
   std::uint64_t size = 0;
   std::uint64_t siblings = 1;  ///< The number of values; Bucket::get() returns them all.
 };
@@ -40,22 +40,7 @@ struct Item {
 ///   for (const Outcome<Item>& item : bucket.scan()) use(item.value());
 class Scan {
  public:
-  /// Yields each item. A failure is yielded once, and ends the iteration.
-  class Iterator {
-   public:
-    using value_type = Outcome<Item>;
-    using difference_type = std::ptrdiff_t;
-
-    explicit Iterator(Scan& scan) : scan_(&scan) { ++*this; }
-    const Outcome<Item>& operator*() const { return *current_; }
-    Iterator& operator++();
-    void operator++(int) { ++*this; }
-    bool operator==(std::default_sentinel_t) const { return !current_; }
-
-   private:
-    Scan* scan_;
-    std::optional<Outcome<Item>> current_;
-  };
+  using Iterator = PagedIterator<Scan, Item>;
 
   /// The next item, or nothing at the end. After a failure, another call continues the scan.
   [[nodiscard]] Outcome<std::optional<Item>> next();

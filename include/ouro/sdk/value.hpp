@@ -27,7 +27,8 @@ struct Value {
 struct Entry {
   /// Newest first. Empty if the key does not exist; several are siblings.
   std::vector<Value> values{};
-  std::string context{};  ///< For the next write of the key. Empty in a strong bucket.
+  /// For the next write of the key. Empty in a strong bucket, and for documents, counters and sets.
+  std::string context{};
 
   bool exists() const { return !values.empty(); }
 };
@@ -46,10 +47,10 @@ struct ReadOptions {
 struct WriteOptions {
   std::string content_type{};
   Metadata meta{};
-  /// Zero means never. For an add or an append, it applies only if that creates the key.
+  /// Zero means never. For a patch, an add or an append, it applies only if that creates the key.
   std::optional<std::chrono::seconds> ttl{};
 
-  // Eventually consistent buckets only.
+  // Eventually consistent buckets only. Documents, counters and sets take no context.
   std::string context{};      ///< Replace exactly the values of the Entry that had this context.
   std::string consistency{};  ///< As in ReadOptions.
   std::string durability{};   ///< "disk", "os" or "memory".

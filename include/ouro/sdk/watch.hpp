@@ -37,6 +37,8 @@ struct Event {
   std::string etag{};
   std::string context{};
   std::vector<Value> values{};  ///< Of a put, with WatchOptions::values. Several are siblings.
+  /// In a set bucket, the member that was added (put) or removed.
+  std::optional<std::string> member{};
 };
 
 /// Long-polls from its cursor, and leaves a node that fails, is cut off or has too many watches.

@@ -5,10 +5,13 @@
 #include "client/sdk/expiry.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/lease_keeper.hpp"
+#include "client/sdk/sets.hpp"
 #include "client/sdk/target.hpp"
 #include "client/sdk/transport.hpp"
+#include "runtime/url.hpp"
 
 #include <algorithm>
+#include <limits>
 
 namespace ouro::sdk {
 namespace {
@@ -41,6 +44,32 @@ Outcome<Entry> get_in_batch(Transport& transport, const std::string& bucket, std
   return Entry{std::move(result->values), std::move(result->context)};
 }
 
+enum class ReadPurpose : std::uint8_t { get, update };
+
+Outcome<Entry> read_entry(Transport& transport, const std::string& bucket, std::string_view key,
+                          const ReadOptions& options, ReadPurpose purpose) {
+  Request request{.target = key_path("kv", bucket, key), .accepted_code = "not_found"};
+  add_parameter(request.target, "consistency", options.consistency);
+  Outcome<Response> response = transport.send(request);
+  if (!response) return response.error();
+  // A typed bucket has neither contexts nor conditions, so nothing ties a write to this read.
+  const std::string_view type = response->field("Ouro-Type");
+  if (purpose == ReadPurpose::update && !type.empty())
+    return Failure{Failure::Kind::not_applied, "wrong_type",
+                   "update could overwrite a concurrent change of a " + std::string(type) +
+                       ": use patch, add, add_members or remove_members"};
+  if (response->status == 300) return decode_siblings(response->body);
+  if (!response->field("Ouro-Missing-Meta").empty())
+    return get_in_batch(transport, bucket, key, options);
+  const auto expires = parse_expiry(std::string(response->field("Ouro-Expires")));
+  if (!expires) return expires.error();
+  Entry entry{{}, std::string(response->field("Ouro-Context"))};
+  if (response->status != 404)
+    entry.values.push_back({std::move(response->body), std::string(response->field("Content-Type")),
+                            etag_of(*response), metadata_of(*response), *expires});
+  return entry;
+}
+
 Outcome<Request> write_request(std::string method, std::string target, const WriteOptions& options,
                                const std::string& fence) {
   if (const Outcome<void> valid = check_ttl(options); !valid) return valid.error();
@@ -63,6 +92,25 @@ Outcome<Request> write_request(std::string method, std::string target, const Wri
   for (const auto& [meta_name, value] : options.meta)
     request.headers.emplace_back(std::string(meta_header) + meta_name, value);
   return request;
+}
+
+Outcome<Request> patch_request(std::string target, std::string body, const WriteOptions& options,
+                               const std::string& fence) {
+  Outcome<Request> request = write_request("PATCH", std::move(target), options, fence);
+  if (!request) return request;
+  if (options.content_type.empty())
+    request->headers.emplace_back("Content-Type", "application/json");
+  request->body = std::move(body);
+  return request;
+}
+
+/// A decimal integer of any size, clamped to 64 bits. A failure would misreport an applied add.
+std::optional<std::int64_t> parse_sum(std::string_view text) {
+  using Limits = std::numeric_limits<std::int64_t>;
+  const bool negative = text.starts_with('-');
+  const std::string_view digits = text.substr(negative ? 1 : 0);
+  if (digits.empty() || digits.find_first_not_of("0123456789") != digits.npos) return std::nullopt;
+  return parse_integer<std::int64_t>(text).value_or(negative ? Limits::min() : Limits::max());
 }
 
 /// The failure of a write whose response reported success but cannot be decoded.
@@ -105,20 +153,7 @@ Bucket Bucket::with_timeout(Milliseconds timeout) const {
 }
 
 Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) const {
-  Request request{.target = key_path("kv", name_, key), .accepted_code = "not_found"};
-  add_parameter(request.target, "consistency", options.consistency);
-  Outcome<Response> response = transport_->send(request);
-  if (!response) return response.error();
-  if (response->status == 300) return decode_siblings(response->body);
-  if (!response->field("Ouro-Missing-Meta").empty())
-    return get_in_batch(*transport_, name_, key, options);
-  const auto expires = parse_expiry(std::string(response->field("Ouro-Expires")));
-  if (!expires) return expires.error();
-  Entry entry{{}, std::string(response->field("Ouro-Context"))};
-  if (response->status != 404)
-    entry.values.push_back({std::move(response->body), std::string(response->field("Content-Type")),
-                            etag_of(*response), metadata_of(*response), *expires});
-  return entry;
+  return read_entry(*transport_, name_, key, options, ReadPurpose::get);
 }
 
 Outcome<Written> Bucket::put(std::string_view key, std::string value,
@@ -150,9 +185,46 @@ Outcome<std::int64_t> Bucket::add(std::string_view key, std::int64_t amount,
   add_parameter(request->target, "add", std::to_string(amount));
   const Outcome<Response> response = transport_->send(*request);
   if (!response) return noted(response.error());
-  const std::optional<std::int64_t> sum = parse_integer<std::int64_t>(response->body);
+  const std::optional<std::int64_t> sum = parse_sum(response->body);
   if (!sum) return undecodable(*request, "the sum is not a number");
   return *sum;
+}
+
+Outcome<Written> Bucket::patch(std::string_view key, std::string json,
+                               const WriteOptions& options) const {
+  const Outcome<Request> request =
+      patch_request(key_path("kv", name_, key), std::move(json), options, fence_header());
+  if (!request) return request.error();
+  const Outcome<Response> response = transport_->send(*request);
+  if (!response) return noted(response.error());
+  return Written{etag_of(*response)};
+}
+
+Outcome<void> Bucket::add_members(std::string_view key, std::vector<std::string> members,
+                                  const WriteOptions& options) const {
+  return change_members(key, "add", std::move(members), options);
+}
+
+Outcome<void> Bucket::remove_members(std::string_view key, std::vector<std::string> members,
+                                     const WriteOptions& options) const {
+  return change_members(key, "remove", std::move(members), options);
+}
+
+Outcome<bool> Bucket::has_member(std::string_view key, std::string_view member,
+                                 const ReadOptions& options) const {
+  // Sent even if it is empty, because the request would otherwise list the set.
+  std::string target = key_path("kv", name_, key) + "&member=" + percent_encode(member, false);
+  add_parameter(target, "consistency", options.consistency);
+  const Outcome<std::optional<std::string>> found = read_from_set(*transport_, std::move(target));
+  if (!found) return found.error();
+  return found->has_value();
+}
+
+Members Bucket::members(std::string_view key, const MembersOptions& options) const {
+  std::string target = key_path("kv", name_, key);
+  add_parameter(target, "limit", std::to_string(options.page_size));
+  add_parameter(target, "consistency", options.consistency);
+  return {transport_, std::move(target)};
 }
 
 Outcome<Entry> Bucket::update(std::string_view key,
@@ -164,7 +236,8 @@ Outcome<Entry> Bucket::update(std::string_view key,
   const TimePoint deadline = std::chrono::steady_clock::now() + transport_->timeout();
   bool indeterminate = false;
   for (unsigned conflicts = 1;; ++conflicts) {
-    Outcome<Entry> state = get(key, {options.consistency});
+    Outcome<Entry> state =
+        read_entry(*transport_, name_, key, {options.consistency}, ReadPurpose::update);
     if (state) {
       Change change = function(*state);
       if (change.kind == Change::Kind::keep) return state;
@@ -232,6 +305,25 @@ Outcome<Watch> Bucket::watch(const WatchOptions& options) const {
   // Turns "now" into a cursor before the caller goes on.
   if (const Outcome<void> polled = started.poll(Milliseconds(1)); !polled) return polled.error();
   return started;
+}
+
+Outcome<void> Bucket::change_members(std::string_view key, std::string_view field,
+                                     std::vector<std::string> members, WriteOptions options) const {
+  Outcome<std::vector<std::string>> bodies = member_bodies(field, std::move(members));
+  if (!bodies) return bodies.error();
+  for (std::string& body : *bodies) {
+    Outcome<Request> request =
+        patch_request(key_path("kv", name_, key), std::move(body), options, fence_header());
+    if (!request) return request.error();
+    // A document would accept the body as a merge patch.
+    request->headers.emplace_back("Ouro-Type", "set");
+    const Outcome<Response> response = transport_->send(*request);
+    if (!response) return noted(response.error());
+    // Each member records the key, so the requests can share it. Now that it has been sent, a
+    // failure is an unknown outcome, as it must be once some members have changed.
+    options.idempotency_key = request->idempotency_key;
+  }
+  return {};
 }
 
 std::string Bucket::fence_header() const {

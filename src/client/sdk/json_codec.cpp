@@ -30,7 +30,8 @@ Outcome<std::string> encode(const Json& document) {
   try {
     return document.dump();
   } catch (const Json::exception&) {
-    return invalid_call("a bucket name, content type, metadata or option is not valid UTF-8");
+    return invalid_call(
+        "a bucket name, content type, metadata, patch or option is not valid UTF-8");
   }
 }
 
@@ -79,6 +80,7 @@ Event read_event(const Json& object) {
     event.values = read_siblings(object).values;
   else if (object.contains("value") || object.contains("value_base64"))
     event.values.push_back(read_value(object));
+  if (object.contains("member")) event.member = text_of(object, "member");
   return event;
 }
 
@@ -115,7 +117,7 @@ Json subject_json(const std::string& key, const std::optional<KeyRange>& range) 
 
 Json operation_json(const Operation& operation) {
   using Kind = Operation::Kind;
-  constexpr std::array verbs{"get", "put", "delete", "add", "append"};
+  constexpr std::array verbs{"get", "put", "delete", "add", "append", "patch"};
   Json object = subject_json(operation.key, operation.range);
   const auto set = [&object](const char* field, const std::string& text) {
     if (!text.empty()) object[field] = text;
@@ -124,6 +126,7 @@ Json operation_json(const Operation& operation) {
   if (operation.keys_only) object["keys_only"] = true;
   if (operation.kind == Kind::put || operation.kind == Kind::append)
     object["value_base64"] = encode_base64(operation.value, Base64::standard);
+  if (operation.kind == Kind::patch) object["value"] = operation.value;
   if (operation.kind == Kind::add) object["by"] = operation.amount;
   // Options that the route cannot obey are sent too, so that it rejects them.
   const WriteOptions& options = operation.options;
@@ -153,6 +156,8 @@ Json compare_json(const Compare& compare) {
 }
 
 }  // namespace
+
+Outcome<std::string> encode_string(const std::string& text) { return encode(Json(text)); }
 
 Outcome<std::string> encode_properties(const BucketProperties& properties) {
   Json object = Json::object();
@@ -222,6 +227,16 @@ Outcome<ScanPage> decode_scan_page(std::string_view body) {
     ScanPage page{{}, object.at("more").get<bool>(), {}, text_of(object, "since")};
     if (page.more) page.cursor = object.at("cursor").get<std::string>();
     for (const Json& item : array_of(object, "items")) page.items.push_back(read_item(item));
+    return page;
+  });
+}
+
+Outcome<MembersPage> decode_members_page(std::string_view body) {
+  return decode<MembersPage>(body, [](const Json& object) {
+    MembersPage page{{}, object.at("more").get<bool>()};
+    if (page.more) page.cursor = object.at("cursor").get<std::string>();
+    for (const Json& member : array_of(object, "members"))
+      page.members.push_back(member.get<std::string>());
     return page;
   });
 }

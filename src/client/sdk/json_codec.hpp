@@ -25,6 +25,12 @@ struct ScanPage {
   std::string since{};
 };
 
+struct MembersPage {
+  std::deque<std::string> members{};
+  bool more = false;
+  std::string cursor{};
+};
+
 struct WatchPage {
   std::deque<Event> events{};
   std::string cursor{};
@@ -41,6 +47,8 @@ struct BucketState {
   BucketProperties properties{};
 };
 
+/// With its quotes.
+Outcome<std::string> encode_string(const std::string& text);
 Outcome<std::string> encode_properties(const BucketProperties& properties);
 /// One element of a batch's "ops".
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
@@ -54,6 +62,7 @@ Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body);
 Outcome<BucketState> decode_bucket(std::string_view body);
 Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);
+Outcome<MembersPage> decode_members_page(std::string_view body);
 Outcome<WatchPage> decode_watch_page(std::string_view body);
 Outcome<std::vector<BatchItemResult>> decode_batch_results(std::string_view body);
 Outcome<TransactionResult> decode_transaction_result(std::string_view body);

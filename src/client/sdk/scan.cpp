@@ -25,16 +25,4 @@ Outcome<std::optional<Item>> Scan::next() {
   return item;
 }
 
-Scan::Iterator& Scan::Iterator::operator++() {
-  const bool failed = current_ && current_->has_error();
-  current_.reset();
-  if (failed) return *this;
-  Outcome<std::optional<Item>> item = scan_->next();
-  if (!item)
-    current_.emplace(item.error());
-  else if (*item)
-    current_.emplace(std::move(**item));
-  return *this;
-}
-
 }  // namespace ouro::sdk

@@ -5,12 +5,14 @@ from .client import AsyncClient, Client
 from .errors import Error, NotApplied, OutcomeUnknown
 from .lease import AsyncLease, Lease
 from .lock import AsyncLock, Lock
+from .members import AsyncMembers, Members
 from .operations import Compare, KeyRange, Op, Result, TransactionResult
 from .streams import AsyncScan, AsyncWatch, Event, Item, Scan, Watch
 from .values import DELETE, KEEP, Change, Entry, Value, WriteOptions, Written
 
 __all__ = [
-    "AsyncBucket", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncScan", "AsyncWatch", "Bucket", "Change", "Client",
-    "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "KeyRange", "Lease", "Lock", "NotApplied", "Op",
-    "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch", "WriteOptions", "Written",
+    "AsyncBucket", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncMembers", "AsyncScan", "AsyncWatch", "Bucket",
+    "Change", "Client", "Compare", "DELETE", "Entry", "Error", "Event", "Item", "KEEP", "KeyRange", "Lease", "Lock",
+    "Members", "NotApplied", "Op", "OutcomeUnknown", "Result", "Scan", "TransactionResult", "Value", "Watch",
+    "WriteOptions", "Written",
 ]

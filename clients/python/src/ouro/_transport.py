@@ -26,7 +26,7 @@ class Request:
 
     method: str
     path: str
-    query: dict[str, Data] = field(default_factory=dict)  # empty values are not sent
+    query: dict[str, Data] = field(default_factory=dict)  # empty values are not sent, except a member
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes | Json | None = None
     writes: bool = False
@@ -55,7 +55,7 @@ class Request:
             raise kind("bad_response", f"cannot decode the response: {error!r}", 0, self.idempotency_key) from error
 
     def encode(self, node: Node, token: str, timeout: float) -> bytes:
-        query = {name: value for name, value in self.query.items() if value}
+        query = {name: value for name, value in self.query.items() if value or name == "member"}
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",

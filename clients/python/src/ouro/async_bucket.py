@@ -7,11 +7,13 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from ._batch import run_batch
 from ._lease import Fence
 from ._transport import Request, Response, Transport
+from ._types import member_bodies, patch_body, require_set, require_untyped
 from ._wire import Json, bucket_path, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
+from .members import AsyncMembers
 from .operations import Compare, Op, Result, TransactionResult
 from .streams import AsyncScan, AsyncWatch, scan_query
-from .values import Change, Data, Entry, Value, WriteOptions, Written, to_bytes
+from .values import Change, Data, Entry, Patch, Value, WriteOptions, Written, to_bytes
 
 
 def _etag_of(response: Response) -> str:
@@ -26,10 +28,14 @@ class AsyncBucket:
         self._key_path = bucket_path("kv", name) + "/"
 
     async def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
-        request = Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},
-                          {"Prefer": "small-headers"}, accepted_code="not_found", timeout=timeout)
+        return await self._get(key, consistency, timeout, for_update=False)
+
+    async def _get(self, key: Data, consistency: str, timeout: float | None, *, for_update: bool) -> Entry:
+        request = self._read_request(key, consistency, timeout)
         response = await self._transport.send(request)
         headers = response.headers
+        if for_update:
+            require_untyped(headers)
         if "ouro-missing-meta" in headers:
             return await self._get_in_batch(key, consistency, timeout)
         context = headers.get("ouro-context", "")
@@ -72,6 +78,32 @@ class AsyncBucket:
         with request.decoding():
             return int(response.body)
 
+    async def patch(self, key: Data, patch: Patch, options: WriteOptions = WriteOptions(), *,
+                    timeout: float | None = None) -> Written:
+        response = await self._send(self._patch_request(key, patch_body(patch), options, timeout))
+        return Written(_etag_of(response), "")
+
+    async def add_members(self, key: Data, members: Iterable[Data], options: WriteOptions = WriteOptions(), *,
+                          timeout: float | None = None) -> None:
+        await self._change_members(key, member_bodies("add", members), options, timeout)
+
+    async def remove_members(self, key: Data, members: Iterable[Data], options: WriteOptions = WriteOptions(), *,
+                             timeout: float | None = None) -> None:
+        await self._change_members(key, member_bodies("remove", members), options, timeout)
+
+    async def has_member(self, key: Data, member: Data, *, consistency: str = "", timeout: float | None = None) -> bool:
+        request = self._read_request(key, consistency, timeout)
+        request.query["member"] = to_bytes(member)
+        response = await self._transport.send(request)
+        require_set(response.headers)
+        return response.status != 404
+
+    def members(self, key: Data, *, page_size: int = 1000, consistency: str = "",
+                timeout: float | None = None) -> AsyncMembers:
+        request = self._read_request(key, consistency, timeout)
+        request.query["limit"] = str(page_size)
+        return AsyncMembers(self._transport, request)
+
     async def update(self, key: Data, function: Callable[[Entry], Data | Change | Awaitable[Data | Change]],
                      options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> Entry:
         """`function` may be a coroutine function."""
@@ -80,7 +112,7 @@ class AsyncBucket:
         deadline, indeterminate = time.monotonic() + self._transport.timeout(timeout), False
         for conflicts in itertools.count(1):
             try:
-                entry = await self.get(key, consistency=options.consistency, timeout=timeout)
+                entry = await self._get(key, options.consistency, timeout, for_update=True)
             except NotApplied as error:
                 failure: Error = error
                 break
@@ -131,6 +163,10 @@ class AsyncBucket:
         watch = AsyncWatch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout)
         return await watch._start()
 
+    def _read_request(self, key: Data, consistency: str, timeout: float | None) -> Request:
+        return Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},
+                       {"Prefer": "small-headers"}, accepted_code="not_found", timeout=timeout)
+
     def _write_request(self, method: str, key: Data, options: WriteOptions, timeout: float | None) -> Request:
         query: dict[str, Data] = {"key": to_bytes(key), "consistency": options.consistency,
                                   "durability": options.durability}
@@ -146,6 +182,21 @@ class AsyncBucket:
             **{f"Ouro-Meta-{name}": value for name, value in options.meta.items()}}, timeout=timeout)
         request.make_idempotent(options.idempotency_key)
         return request
+
+    def _patch_request(self, key: Data, body: bytes, options: WriteOptions, timeout: float | None) -> Request:
+        request = self._write_request("PATCH", key, options, timeout)
+        request.body, request.headers["Content-Type"] = body, options.content_type or "application/json"
+        return request
+
+    async def _change_members(self, key: Data, bodies: list[bytes], options: WriteOptions,
+                              timeout: float | None) -> None:
+        for body in bodies:
+            request = self._patch_request(key, body, options, timeout)
+            request.headers["Ouro-Type"] = "set"  # a document would accept the body as a merge patch
+            await self._send(request)
+            # Each member records the key, so the requests can share it. Now that it has been sent, a failure is an
+            # unknown outcome, as it must be once some members have changed.
+            options = dataclasses.replace(options, idempotency_key=request.idempotency_key)
 
     async def _send(self, request: Request) -> Response:
         try:

@@ -7,9 +7,10 @@ from ._transport import Transport
 from ._wire import bucket_path
 from .async_bucket import AsyncBucket
 from .errors import Error
+from .members import Members
 from .operations import Compare, Op, Result, TransactionResult
 from .streams import Scan, Watch, scan_query
-from .values import Change, Data, Entry, WriteOptions, Written
+from .values import Change, Data, Entry, Patch, WriteOptions, Written
 
 
 class Bucket:
@@ -23,7 +24,10 @@ class Bucket:
         self.name, self._transport, self._core = name, transport, AsyncBucket(transport, name, fence)
 
     def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
-        """A key that does not exist gives an Entry without values."""
+        """A key that does not exist gives an Entry without values.
+
+        A document is JSON, a counter is a decimal number of any size, and a set is its first page: use members().
+        """
         return run(self._core.get(key, consistency=consistency, timeout=timeout))
 
     def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions(), *,
@@ -31,13 +35,46 @@ class Bucket:
         return run(self._core.put(key, value, options, timeout=timeout))
 
     def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
-        """Also succeeds if the key does not exist."""
+        """Also succeeds if the key does not exist. For a set, a retry also removes the members added meanwhile."""
         run(self._core.delete(key, options, timeout=timeout))
 
     def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions(), *,
             timeout: float | None = None) -> int:
-        """Strong buckets: adds to a decimal number atomically and returns the sum. A TTL applies to a new key."""
+        """Adds to a counter, or to a decimal number in a strong bucket, and returns the sum.
+
+        Only a strong bucket's sum is atomic: two clients of a counter can get the same one. A TTL applies to a new key.
+        """
         return run(self._core.add(key, amount, options, timeout=timeout))
+
+    def patch(self, key: Data, patch: Patch, options: WriteOptions = WriteOptions(), *,
+              timeout: float | None = None) -> Written:
+        """Applies a JSON merge patch (RFC 7396) to a document, or creates the document. None removes a field.
+
+        `patch` is a mapping, or JSON text, whose numbers are stored exactly. A TTL applies to a new key.
+        """
+        return run(self._core.patch(key, patch, options, timeout=timeout))
+
+    def add_members(self, key: Data, members: Iterable[Data], options: WriteOptions = WriteOptions(), *,
+                    timeout: float | None = None) -> None:
+        """Adds any number of members to a set. They are UTF-8 text. A TTL applies to each of them.
+
+        Atomic for each member only. The timeout applies to each request of up to 1000 members, and a failure after
+        the first request is an OutcomeUnknown.
+        """
+        run(self._core.add_members(key, members, options, timeout=timeout))
+
+    def remove_members(self, key: Data, members: Iterable[Data], options: WriteOptions = WriteOptions(), *,
+                       timeout: float | None = None) -> None:
+        """Sent like add_members(). Also succeeds if a member is absent. A concurrent add wins."""
+        run(self._core.remove_members(key, members, options, timeout=timeout))
+
+    def has_member(self, key: Data, member: Data, *, consistency: str = "", timeout: float | None = None) -> bool:
+        return run(self._core.has_member(key, member, consistency=consistency, timeout=timeout))
+
+    def members(self, key: Data, *, page_size: int = 1000, consistency: str = "",
+                timeout: float | None = None) -> Members:
+        """Iterates over a set in byte order. An absent set is empty. The timeout applies to each page."""
+        return Members(self._core.members(key, page_size=page_size, consistency=consistency, timeout=timeout))
 
     def update(self, key: Data, function: Callable[[Entry], Data | Change], options: WriteOptions = WriteOptions(), *,
                timeout: float | None = None) -> Entry:
@@ -46,11 +83,14 @@ class Bucket:
         In a strong bucket this is a compare-and-set, and `function` runs again after each conflict. Elsewhere
         `function` gets all siblings, and its result replaces exactly those. The newest value's content type and
         metadata are kept unless `options` has others. The expiry is kept with `keep_ttl`.
+
+        For a document, a counter or a set it raises NotApplied with wrong_type and does not call `function`, because
+        its write could overwrite a concurrent change.
         """
         return run(self._core.update(key, function, options, timeout=timeout))
 
     def batch(self, operations: Iterable[Op], *, timeout: float | None = None) -> list[Result | Error]:
-        """Runs any number of gets, puts and deletes, and returns a Result or an Error for each.
+        """Runs any number of gets, puts, deletes, patches and adds, and returns a Result or an Error for each.
 
         Not atomic; operations on one key run in order. The timeout applies to each request of up to 1000 operations.
         """

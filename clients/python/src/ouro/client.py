@@ -61,7 +61,7 @@ class Client(_BaseClient):
         return Bucket(self._transport, name)
 
     def create_bucket(self, name: str, *, timeout: float | None = None, **properties: Property) -> Bucket:
-        """Creates the bucket with properties such as conflict="strong", unless it is configured already.
+        """Creates the bucket with properties such as conflict="strong" or type="set", unless it is configured already.
 
         A configured bucket is not changed. If it differs in one of `properties`, raises NotApplied with bucket_exists.
         """

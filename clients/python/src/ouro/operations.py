@@ -2,9 +2,10 @@
 from dataclasses import dataclass
 from typing import Literal
 
+from ._types import patch_body
 from ._wire import Json, encode, ttl_of, value_of
 from .streams import Item
-from .values import Data, Entry, WriteOptions, to_bytes
+from .values import Data, Entry, Patch, WriteOptions, to_bytes
 
 Equality = Literal["==", "!="]
 Ordering = Literal["==", "!=", "<", "<=", ">", ">="]
@@ -47,8 +48,13 @@ class Op:
         return Op("delete", to_bytes(key), _fields_of(options))
 
     @staticmethod
+    def patch(key: Data, patch: Patch, options: WriteOptions = WriteOptions()) -> "Op":
+        """Batches only. A merge patch of a document, or {"add": [...], "remove": [...]} for a set."""
+        return Op("patch", to_bytes(key), {"value": patch_body(patch).decode(), **_fields_of(options)})
+
+    @staticmethod
     def add(key: Data, amount: int, options: WriteOptions = WriteOptions()) -> "Op":
-        """Transactions only. A TTL applies to a new key."""
+        """For a transaction or a batch. A TTL applies to a new key."""
         return Op("add", to_bytes(key), {"by": amount, **_fields_of(options)})
 
     @staticmethod

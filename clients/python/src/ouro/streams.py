@@ -21,7 +21,7 @@ POLL_SECONDS_MAX = 10  # bounds the time that it takes to notice a node that han
 @dataclass(frozen=True)
 class Item:
     key: bytes
-    value: Value  # the newest; its data is empty unless the scan asked for values
+    value: Value  # the newest; its data is empty unless the scan asked for values, and for a set
     size: int
     siblings: int  # the number of values; Bucket.get() returns them all
 
@@ -86,6 +86,7 @@ class Event:
     etag: str = ""
     context: str = ""
     values: tuple[Value, ...] = ()  # of a put, if the watch asked for them; several are siblings
+    member: str | None = None  # in a set bucket, the member that was added (put) or removed (delete)
 
     @property
     def value(self) -> bytes | None:
@@ -96,7 +97,7 @@ class Event:
     def from_json(document: Json) -> "Event":
         values = [document] if "value" in document or "value_base64" in document else document.get("values", [])
         return Event(document["event"], bytes_of(document, "key"), document.get("etag", ""),
-                     document.get("context", ""), tuple(map(value_of, values)))
+                     document.get("context", ""), tuple(map(value_of, values)), document.get("member"))
 
 
 def _watch_closed() -> NotApplied:

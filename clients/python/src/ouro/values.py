@@ -3,8 +3,10 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Any
 
 Data = bytes | str
+Patch = Mapping[str, Any] | Data  # a JSON object, or its text
 
 
 def to_bytes(data: Data) -> bytes:
@@ -26,7 +28,10 @@ class Value:
 
 @dataclass(frozen=True)
 class Entry:
-    """The state of a key: its values, newest first, and outside strong buckets the context for the next write."""
+    """The state of a key: its values, newest first, and the context for the next write.
+
+    Strong buckets, documents, counters and sets have no context.
+    """
 
     values: tuple[Value, ...] = ()
     context: str = ""
@@ -51,11 +56,11 @@ class WriteOptions:
 
     content_type: str = ""
     meta: Mapping[str, str] = field(default_factory=dict)
-    ttl: int | None = None  # seconds; 0 means never. For an add or an append, only if it creates the key
+    ttl: int | None = None  # seconds; 0 means never. For a patch, an add or an append, only if it creates the key
     keep_ttl: bool = False  # a key that exists keeps its expiry, and a new one gets the bucket's TTL
 
     # Eventually consistent buckets only.
-    context: str = ""  # replace exactly the values of the Entry that had this context
+    context: str = ""  # replace exactly the values of the Entry that had this context; not in typed buckets
     consistency: str = ""  # one, quorum, all or strict
     durability: str = ""  # disk, os or memory
 

@@ -1,0 +1,25 @@
+// The requests about the members of sets.
+#pragma once
+
+#include <ouro/sdk/outcome.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::sdk {
+
+class Transport;
+
+/// The bodies that "add" or "remove" the members, of at most 1000 members and 1 MiB each. Each
+/// member is in exactly one, whatever their order. The longest come first, so that one over the
+/// size limit is rejected before anything has changed. Fails if a member is not UTF-8.
+Outcome<std::vector<std::string>> member_bodies(std::string_view field,
+                                                std::vector<std::string> members);
+
+/// The body of a GET of a set or a member, or nothing if that does not exist. Fails with wrong_type
+/// in any other bucket.
+Outcome<std::optional<std::string>> read_from_set(Transport& transport, std::string target);
+
+}  // namespace ouro::sdk

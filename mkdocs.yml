@@ -21,6 +21,7 @@ nav:
       - using/clients.md
       - using/bucket-types.md
       - using/consistency.md
+      - using/types.md
       - using/strong-buckets.md
       - using/buckets.md
       - using/scans.md
@@ -60,6 +61,7 @@ nav:
       - internals/source-layout.md
       - internals/names.md
       - internals/replication.md
+      - internals/types.md
       - internals/rules.md
       - internals/strong-buckets.md
       - internals/strong-model.md

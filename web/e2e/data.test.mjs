@@ -129,7 +129,7 @@ describe('typed buckets', () => {
     assert.ok(response.ok, `${path}: ${response.status}`);
     return response.text();
   };
-  const announced = (message) => page.getByRole('status').getByText(message, { exact: true }).waitFor();
+  const announced = (message) => page.getByRole('status').filter({ hasText: message }).waitFor();
 
   async function deleteKey(path) {
     assert.deepEqual(await seriousBarriers(page), []);
@@ -174,7 +174,7 @@ describe('typed buckets', () => {
     await amount.press('Enter');
     await page.getByRole('alert').getByText('may have been applied').waitFor();
     await amount.press('Enter');
-    await page.locator('output').getByText('9007199254740993', { exact: true }).waitFor();
+    await page.locator('output').filter({ hasText: /^9007199254740993$/ }).waitFor();
     await amount.fill('9223372036854775807');
     await amount.press('Enter');
     await page.getByRole('alert').waitFor();

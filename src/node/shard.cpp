@@ -226,8 +226,8 @@ bool Shard::has_quorum() const {
 }
 
 void Shard::build_background(const kv::HintCollaborators& with) {
-  const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata, loop, *dispatcher,
-                                      parts_.self.node};
+  const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata,     loop, *dispatcher,
+                                      parts_.self.node,      parts_.repair.closer};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
   if (index != 0) return;  // a node needs the rest once
   provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop.clock(), parts_.metadata,

@@ -11,6 +11,7 @@
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
+#include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
 
@@ -54,6 +55,19 @@ void add_history(SimCluster& cluster, const SimClusterOptions& options,
                     std::to_string(entry.epoch) + " " + entry.what);
 }
 
+void await_changes(SimCluster& cluster, const Operator& person, std::vector<std::string>& wrong) {
+  const auto ended = [&] {
+    for (const NodeId at : cluster.serving())
+      if (cluster.state(at)->change) return false;
+    return !person.running() && !cluster.serving().empty();
+  };
+  if (cluster.wait(200s, ended)) return;
+  wrong.push_back("a change did not end");
+  for (const NodeId at : cluster.serving())
+    if (const auto state = cluster.state(at); state->change)
+      wrong.push_back(where_it_stands(*state));
+}
+
 Run simulate(std::uint64_t seed) {
   SeededRandom shape(seed);
   SimClusterOptions options;
@@ -61,6 +75,7 @@ Run simulate(std::uint64_t seed) {
   options.n = static_cast<unsigned>(2 + shape.below(2));
   options.loops = 1 + shape.below(3);
   options.random_encryption = true;
+  if (seed % 3 == 1) close_boots_early(options);
   sim::NemesisOptions trouble;
   trouble.max_down = 1;
 
@@ -81,21 +96,14 @@ Run simulate(std::uint64_t seed) {
   BackupWorkload backups(cluster, shape.next(), seed % 2 == 0 ? 22s : 0s);
   CheckLog log(cluster.clock());
   SequentialClients sequential(cluster, shape.next(), log);
+  TypedClients typed(cluster, ~seed, log);
   sequential.start(22s);
+  typed.start(22s);
   workload.run(3, 22s);
   nemesis.heal();
+  typed.finish();
   run.wrong = backups.finish();
-  const auto ended = [&] {
-    for (const NodeId at : cluster.serving())
-      if (cluster.state(at)->change) return false;
-    return !person.running() && !cluster.serving().empty();
-  };
-  if (!cluster.wait(200s, ended)) {
-    run.wrong.push_back("a change did not end");
-    for (const NodeId at : cluster.serving())
-      if (const auto state = cluster.state(at); state->change)
-        run.wrong.push_back(where_it_stands(*state));
-  }
+  await_changes(cluster, person, run.wrong);
   cluster.scheduler().run_for(5s);
   for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
   run.security = security.counts();
@@ -104,6 +112,7 @@ Run simulate(std::uint64_t seed) {
       run.wrong.push_back(std::move(problem));
   for (std::string& wrong : workload.verify()) run.wrong.push_back(std::move(wrong));
   if (run.wrong.empty()) sequential.verify();
+  if (run.wrong.empty()) typed.verify();
   run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
   run.checks = log.counts();
   run.operations = workload.operations();
@@ -144,6 +153,7 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
                       << deeds.lost << " nodes lost");
   if (one) std::cout << all.checks.summary();
   if (count >= 30) CHECK(all.checks.missing(SequentialClients::checks()) == "");
+  if (count >= 100) CHECK(all.checks.missing(TypedClients::checks()) == "");
   if (one) return;
   // The test would prove nothing if the cluster refused everything.
   CHECK(all.acknowledged * 3 > all.operations);

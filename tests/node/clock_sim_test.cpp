@@ -4,6 +4,7 @@
 #include "sim/clock_faults.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/timed_operations.hpp"
+#include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
 
@@ -21,6 +22,7 @@ struct ClockRun {
   std::vector<std::string> wrong;
   std::string faults;
   TimedOperations::Checked checked;
+  CheckCounts typed_checks;
 };
 
 std::optional<std::uint64_t> clock_run_setting(const char* variable) {
@@ -34,11 +36,15 @@ ClockRun run_with_clock_steps(std::uint64_t seed) {
   SimClusterOptions options;
   options.nodes = 1 + static_cast<unsigned>(seed % 5);
   options.loops = 1 + shape.below(2);
+  if (seed % 3 == 1) close_boots_early(options);
   SimCluster cluster(seed, options);
   Workload workload(cluster, shape.next());
   TimedOperations& timed = workload.add_timed_operations();
+  CheckLog log(cluster.clock());
+  TypedClients typed(cluster, ~seed, log);
   const bool other_faults = shape.one_in(2);
   if (!other_faults) timed.witness().expect_connected();
+  if (!other_faults) typed.witness().expect_connected();
   // Nodes drop nothing in their first two minutes.
   if (shape.one_in(2)) cluster.scheduler().run_for(135s);
 
@@ -54,16 +60,21 @@ ClockRun run_with_clock_steps(std::uint64_t seed) {
     nemesis.emplace(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(), shape.next(),
                     trouble);
   for (int burst = 0; burst < 12; ++burst) {
+    typed.start(2s);
     workload.run(3, 3s);
     cluster.scheduler().run_for(Duration(shape.below(20'000'000'000)));
   }
   steps.heal();
   if (nemesis) nemesis->heal();
+  typed.finish();
   cluster.scheduler().run_for(ClockWitness::grace + 1s);
 
   ClockRun run;
   run.wrong = workload.verify();
+  if (run.wrong.empty()) typed.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
+  run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
+  run.typed_checks = log.counts();
   if (timed.witness().limits_exceeded()) run.wrong.emplace_back("the faults exceeded their limits");
   run.checked = timed.checked();
   for (const std::string& line : steps.log()) run.faults += line + "\n";
@@ -77,6 +88,7 @@ TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates
   const std::uint64_t first = only.value_or(1);
   const std::uint64_t count = clock_run_setting("OURO_CLOCK_COUNT").value_or(only ? 1 : 20);
   TimedOperations::Checked checked;
+  CheckCounts typed_checks;
   std::size_t failed = 0;
   for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
     const ClockRun run = run_with_clock_steps(seed);
@@ -84,6 +96,7 @@ TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates
     checked.expired += run.checked.expired;
     checked.retries += run.checked.retries;
     checked.kept += run.checked.kept;
+    typed_checks += run.typed_checks;
     std::string report = count == 1 ? run.faults : std::string();
     for (std::size_t i = 0; i < run.wrong.size() && i < 5; ++i) report += run.wrong[i] + "\n";
     INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
@@ -95,6 +108,7 @@ TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates
   CHECK(checked.expired > 10 * count);
   CHECK(checked.retries > count);
   CHECK(checked.kept > count);
+  CHECK(typed_checks.of("counter: an acknowledged part stays") > count);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
+#include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
 
@@ -44,6 +45,7 @@ Run simulate(std::uint64_t seed) {
   options.nodes = sizes[shape.below(std::size(sizes))];
   options.loops = 1 + shape.below(4);
   options.random_encryption = true;
+  if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
 
@@ -53,7 +55,9 @@ Run simulate(std::uint64_t seed) {
   workload.add_timed_operations();
   CheckLog log(cluster.clock());
   SequentialClients sequential(cluster, shape.next(), log);
+  TypedClients typed(cluster, ~seed, log);
   const auto work = [&](Duration time) {
+    typed.start(time);
     sequential.start(time);
     workload.run(3, time);
   };
@@ -65,6 +69,7 @@ Run simulate(std::uint64_t seed) {
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
   work(15s);
   nemesis.heal();
+  typed.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
   Run run;
@@ -74,6 +79,7 @@ Run simulate(std::uint64_t seed) {
   run.security = security.counts();
   if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) sequential.verify();
+  if (run.wrong.empty()) typed.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
   run.checks = log.counts();
@@ -116,6 +122,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   if (count >= 40) CHECK(backed_up > count);
   if (one) std::cout << checks.summary();
   if (count >= 100) CHECK(checks.missing(SequentialClients::checks()) == "");
+  if (count >= 100) CHECK(checks.missing(TypedClients::checks()) == "");
   if (count >= 200) CHECK(Outage::shortcomings(checks, false) == "");
   if (count < 20) return;
   for (const std::size_t each :

@@ -2,6 +2,7 @@
 
 #include "node/recovery.hpp"
 #include "tests/node/sim_cluster.hpp"
+#include "tests/node/typed_buckets.hpp"
 #include "tests/node/write_ledger.hpp"
 
 #include <algorithm>
@@ -122,6 +123,7 @@ class DirectoryFaultRun {
     members_ = {cluster_.nodes().begin(), cluster_.nodes().end()};
     expect_within(
         60s, [&] { return is_healthy(); }, "the cluster is founded");
+    expect(create_typed_buckets(cluster_), "the typed buckets were not created");
     traffic(3s);
     expect_within(
         120s, [&] { return cluster_.whole(); }, "the cluster is whole");

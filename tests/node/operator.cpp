@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
+#include "tests/node/typed_buckets.hpp"
 
 #include <algorithm>
 #include <string>
@@ -104,6 +105,11 @@ Task<void> Operator::double_arcs(NodeId at, std::uint32_t arcs) {
 
 Task<void> Operator::change_bucket(NodeId at, const cluster::State& state) {
   cluster::SetBucket set{"test", state.defaults, cluster::BucketContent::some};
+  const cluster::BucketType type = merging_types.at(random_.below(merging_types.size()));
+  if (random_.one_in(2) && knows_typed_bucket(cluster_, at, type)) {
+    set.name = typed_bucket(type);
+    set.properties.type = type;
+  }
   set.properties.n = static_cast<unsigned>(1 + random_.below(4));
   if (random_.one_in(3)) {  // read one, write all
     set.properties.r = 1;

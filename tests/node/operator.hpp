@@ -14,7 +14,7 @@ struct Deeds {
   std::size_t committed = 0;  ///< Plans.
   std::size_t aborted = 0;
   std::size_t doubled = 0;
-  std::size_t buckets = 0;                ///< Changes of the bucket "test".
+  std::size_t buckets = 0;                ///< Changes of "test" or a typed bucket.
   std::size_t replaced = 0, rezoned = 0;  ///< Staged.
   std::size_t lost = 0;                   ///< Nodes that died for good and were given up.
 

@@ -3,6 +3,8 @@
 // OURO_SIM_SEED=N runs that seed alone; OURO_RESTORE_COUNT=M runs M seeds from there (default 40).
 #include "sim/run.hpp"
 #include "tests/node/restore_faults.hpp"
+#include "tests/node/typed_buckets.hpp"
+#include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
 
@@ -39,10 +41,13 @@ class Run {
       : random_(seed),
         cluster_(seed, shape_of(random_, nodes_min)),
         workload_(cluster_, random_.next()),
+        log_(cluster_.clock()),
+        typed_(cluster_, ~seed, log_),
         faults_(cluster_, random_.next()),
         majority_(std::min(3U, static_cast<unsigned>(cluster_.nodes().size())) / 2 + 1) {
     workload_.add_timed_operations();
     expect_health("at first");
+    if (!create_typed_buckets(cluster_)) wrong_.emplace_back("the typed buckets were not created");
   }
 
   /// The snapshot is of the node's current run, or of an earlier one if the node restarts since.
@@ -107,6 +112,8 @@ class Run {
     storm({});
     expect_health("in the end");
     for (std::string& wrong : workload_.verify()) wrong_.push_back(std::move(wrong));
+    if (wrong_.empty()) typed_.verify();
+    wrong_.insert(wrong_.end(), log_.violations().begin(), log_.violations().end());
     return wrong_;
   }
 
@@ -131,8 +138,10 @@ class Run {
     options.calm_most = 2s;
     sim::Nemesis nemesis(cluster_.scheduler(), cluster_.network(), cluster_, cluster_.nodes(),
                          random_.next(), options);
+    typed_.start(4s);
     workload_.run(3, 4s);
     nemesis.heal();
+    typed_.finish();
   }
 
   bool all_connected() {
@@ -241,6 +250,8 @@ class Run {
   SeededRandom random_;
   SimCluster cluster_;
   Workload workload_;
+  CheckLog log_;
+  TypedClients typed_;
   RestoreFaults faults_;
   unsigned majority_;
   std::map<int, std::string> old_contexts_;

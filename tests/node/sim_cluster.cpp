@@ -14,6 +14,7 @@
 #include <iterator>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 namespace ouro::node {
@@ -36,6 +37,19 @@ Task<kv::Outcome<Answer>> serve(Node& node, Part& (Node::*part)(std::size_t),
   if (!ready) co_return kv::Failure();
   Task<kv::Outcome<Answer>> serving =
       ((node.*part)(0).*verb)(std::move(request), static_cast<Follower*>(nullptr)...);
+  co_return co_await std::move(serving);
+}
+
+/// The same for an operation on sets.
+template <class Answer, class... Arguments>
+Task<kv::Outcome<Answer>> serve_sets(Node& node,
+                                     Task<kv::Outcome<Answer>> (kv::Sets::*verb)(Arguments...),
+                                     std::type_identity_t<Arguments>... arguments) {
+  const Status ready = co_await node.ready();
+  if (!ready) co_return kv::Failure();
+  kv::Coordinator& coordinator = node.coordinator(0);
+  kv::Sets sets(coordinator, dynamic_cast<kv::Together*>(&coordinator), node.lister(0));
+  Task<kv::Outcome<Answer>> serving = (sets.*verb)(std::move(arguments)...);
   co_return co_await std::move(serving);
 }
 
@@ -247,6 +261,35 @@ Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::put(NodeId at, kv::Put
 Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove(NodeId at, kv::Remove request,
                                                                  Duration time) {
   return as_client(at, &Node::coordinator, &kv::Coordinator::remove, std::move(request), time);
+}
+
+Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::update_set(NodeId at,
+                                                                     kv::SetUpdate request,
+                                                                     Duration time) {
+  request.deadline = deadline(at, time);
+  return ask(at, serve_sets(node(at), &kv::Sets::update, std::move(request), nullptr), time);
+}
+
+Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove_set(NodeId at, kv::Remove request,
+                                                                     Duration time) {
+  request.deadline = deadline(at, time);
+  return ask(at, serve_sets(node(at), &kv::Sets::remove, std::move(request)), time);
+}
+
+Task<std::optional<kv::Outcome<kv::Found>>> SimCluster::find_member(NodeId at, kv::Get request,
+                                                                    std::string member,
+                                                                    Duration time) {
+  request.deadline = deadline(at, time);
+  return ask(at,
+             serve_sets(node(at), &kv::Sets::find, std::move(request), std::move(member), nullptr),
+             time);
+}
+
+Task<std::optional<kv::Outcome<kv::Members>>> SimCluster::list_members(NodeId at,
+                                                                       kv::MemberList request,
+                                                                       Duration time) {
+  request.deadline = deadline(at, time);
+  return ask(at, serve_sets(node(at), &kv::Sets::list, std::move(request)), time);
 }
 
 Task<std::optional<kv::Outcome<kv::Listing>>> SimCluster::list(NodeId at, kv::List request,

@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "engine/db.hpp"
 #include "kv/coordinator.hpp"
+#include "kv/types/sets.hpp"
 #include "node/node.hpp"
 #include "runtime/inbox.hpp"
 #include "sim/machine.hpp"
@@ -44,6 +45,12 @@ struct SimClusterOptions {
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
 void use_bootstrap_expect(NodeConfig& config);
+
+/// Closes ended boots within seconds, so that a short run reuses the slots of counters.
+inline void close_boots_early(SimClusterOptions& options) {
+  options.repair.closer.interval = std::chrono::milliseconds(400);
+  options.repair.closer.calm = std::chrono::milliseconds(400);
+}
 
 /// Nodes n1, n2, ... on machines 1, 2, ..., all running after construction. Machines name nodes
 /// here; a founder's id is its machine's, who joins gets one from the cluster. What clients ask
@@ -98,6 +105,14 @@ class SimCluster final : public sim::Victims {
   Task<std::optional<kv::Outcome<kv::Written>>> put(NodeId at, kv::Put request, Duration time);
   Task<std::optional<kv::Outcome<kv::Written>>> remove(NodeId at, kv::Remove request,
                                                        Duration time);
+  Task<std::optional<kv::Outcome<kv::Written>>> update_set(NodeId at, kv::SetUpdate request,
+                                                           Duration time);
+  Task<std::optional<kv::Outcome<kv::Written>>> remove_set(NodeId at, kv::Remove request,
+                                                           Duration time);
+  Task<std::optional<kv::Outcome<kv::Found>>> find_member(NodeId at, kv::Get request,
+                                                          std::string member, Duration time);
+  Task<std::optional<kv::Outcome<kv::Members>>> list_members(NodeId at, kv::MemberList request,
+                                                             Duration time);
   Task<std::optional<kv::HintReport>> hints(NodeId at);
   Task<std::optional<Status>> pause_hints(NodeId at, std::optional<NodeId> target, bool paused);
   Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time);

@@ -16,6 +16,7 @@ using consistency::RestResponse;
 HttpMethod http_method_named(const std::string& name) {
   if (name == "GET") return HttpMethod::get;
   if (name == "PUT") return HttpMethod::put;
+  if (name == "PATCH") return HttpMethod::patch;
   return name == "POST" ? HttpMethod::post : HttpMethod::del;
 }
 

@@ -1,7 +1,9 @@
 #include "tests/node/write_ledger.hpp"
 
 #include "kv/model/placed.hpp"
+#include "kv/types/member_key.hpp"
 #include "sim/run.hpp"
+#include "tests/node/typed_buckets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -13,8 +15,6 @@ namespace {
 
 constexpr Duration ledger_timeout = std::chrono::seconds(1);
 constexpr WallTime ledger_second = 1'000'000;
-
-kv::KeyName ledger_key(const std::string& key) { return {"ledger", key}; }
 
 template <class Answer>
 std::optional<Answer> await_answer(SimCluster& cluster,
@@ -31,8 +31,23 @@ std::uint64_t WriteLedger::founding_of(NodeId machine) {
   return cluster_.state(machine)->founding_id;
 }
 
+kv::KeyName WriteLedger::name_of(const Entry& entry) {
+  if (entry.type == cluster::BucketType::value) return {"ledger", entry.key};
+  const bool is_member = entry.type == cluster::BucketType::set;
+  return {typed_bucket(entry.type), is_member ? kv::member_key(entry.key, "m") : entry.key};
+}
+
+std::string WriteLedger::value_of(const Entry& entry) {
+  if (entry.type == cluster::BucketType::document) return R"({"key":")" + entry.key + "\"}";
+  if (entry.type == cluster::BucketType::counter) return "7";
+  return entry.type == cluster::BucketType::set ? "" : entry.key;
+}
+
 kv::Put WriteLedger::request_of(const Entry& entry) {
-  kv::Put put{ledger_key(entry.key), SharedBytes(entry.key), "text/plain", {}, {}, Instant()};
+  kv::Put put{name_of(entry), SharedBytes(value_of(entry)), "text/plain", {}, {}, Instant()};
+  if (entry.type == cluster::BucketType::document) put.update = kv::Update::patch;
+  if (entry.type == cluster::BucketType::counter) put.update = kv::Update::add;
+  if (entry.type == cluster::BucketType::set) put.update = kv::Update::member;
   put.ttl_seconds = entry.ttl_seconds;
   if (entry.idempotent) put.terms.idempotency_key = entry.key;
   return put;
@@ -61,6 +76,8 @@ bool WriteLedger::write(NodeId machine) {
   Entry entry{"k" + std::to_string(next_key_++), {}, founding_of(machine)};
   entry.ttl_seconds = ttls[random_.below(ttls.size())];
   entry.idempotent = random_.one_in(2);
+  const cluster::BucketType type = merging_types.at(random_.below(merging_types.size()));
+  if (random_.one_in(2) && knows_typed_bucket(cluster_, machine, type)) entry.type = type;
   entry.sent = cluster_.clock().wall();
   const auto written =
       await_answer(cluster_, cluster_.put(machine, request_of(entry), ledger_timeout));
@@ -78,9 +95,14 @@ bool WriteLedger::retry(NodeId machine, const Entry& entry) {
 }
 
 bool WriteLedger::remove(NodeId machine, Entry& entry) {
-  const auto removed = await_answer(
-      cluster_, cluster_.remove(machine, ledger_key(entry.key), entry.context, ledger_timeout));
-  entry.expected = removed ? Expected::absent : Expected::either;
+  std::optional<std::string> context;
+  if (entry.type == cluster::BucketType::value) context = entry.context;
+  const auto removed =
+      await_answer(cluster_, cluster_.remove(machine, name_of(entry), context, ledger_timeout));
+  // A delete without a context removes only what it finds.
+  const bool certain =
+      removed && (context || (entry.replicated && 2 * removed->primaries > removed->replicas));
+  entry.expected = certain ? Expected::absent : Expected::either;
   entry.put_copies.reset();
   if (removed && !removed->existed && !entry.replicated) entry.put_copies = entry.copies;
   entry.copies = removed ? removed->primaries : 0;
@@ -95,7 +117,7 @@ void WriteLedger::mark_replicated() {
 void WriteLedger::lose_disks(const std::set<NodeId>& nodes,
                              const std::shared_ptr<const cluster::View>& view) {
   for (Entry& entry : entries_) {
-    const auto replicas = kv::place(view, ledger_key(entry.key)).replicas.reads;
+    const auto replicas = kv::place(view, name_of(entry)).replicas.reads;
     const auto lost = static_cast<std::size_t>(
         std::ranges::count_if(replicas, [&](NodeId node) { return nodes.contains(node); }));
     const std::size_t copies = entry.replicated ? replicas.size() : entry.copies;
@@ -114,7 +136,7 @@ std::vector<std::string> WriteLedger::verify(NodeId machine, unsigned r) {
     if (entry.founding != founding || entry.expected == Expected::either) continue;
     const WallTime began = cluster_.clock().wall();
     const auto found =
-        await_answer(cluster_, cluster_.get(machine, ledger_key(entry.key), r, ledger_timeout));
+        await_answer(cluster_, cluster_.get(machine, name_of(entry), r, ledger_timeout));
     const Expected expected = expected_of(entry, began);
     ++checked_;
     if (!found)
@@ -122,7 +144,7 @@ std::vector<std::string> WriteLedger::verify(NodeId machine, unsigned r) {
     else if (expected == Expected::absent && !found->values.empty())
       problems.push_back(entry.key + " was deleted or has expired, and is back" + through);
     else if (expected == Expected::present &&
-             (found->values.size() != 1 || found->values[0].value.view() != entry.key))
+             (found->values.size() != 1 || found->values[0].value.view() != value_of(entry)))
       problems.push_back(entry.key + " had a copy and is lost" + through);
   }
   return problems;

@@ -14,7 +14,8 @@ namespace ouro::node {
 /// Remembers which cluster acknowledged each operation and on how many replicas, so that it can
 /// tell a write that lost all its copies from one that the database lost. Each key is written once
 /// and deleted at most once. Some values have a TTL, and some writes an idempotency key, with which
-/// they are sent again later. All calls run the simulation until they are done.
+/// they are sent again later. Half of the keys are documents, counters or members, if the cluster
+/// has the buckets of typed_buckets.hpp. All calls run the simulation until they are done.
 class WriteLedger {
  public:
   WriteLedger(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
@@ -51,7 +52,11 @@ class WriteLedger {
     std::uint64_t ttl_seconds = 0;
     bool idempotent = false;
     WallTime sent = 0, acknowledged = 0;  // true time
+    cluster::BucketType type = cluster::BucketType::value;
   };
+  static kv::KeyName name_of(const Entry& entry);
+  /// What is written, and what a read returns.
+  static std::string value_of(const Entry& entry);
   static kv::Put request_of(const Entry& entry);
   /// What a read that began at `began` and has just ended must show.
   Expected expected_of(const Entry& entry, WallTime began);

@@ -5,6 +5,7 @@
 // from 1).
 #pragma once
 
+#include "tests/node/outcome_text.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -118,11 +119,3 @@ class Stage {
 };
 
 }  // namespace ouro::node
-
-/// CHECK(outcome) prints why it failed.
-template <class T>
-struct Catch::StringMaker<ouro::kv::Outcome<T>> {
-  static std::string convert(const ouro::kv::Outcome<T>& outcome) {
-    return outcome ? "success" : "failed: " + outcome.error().detail;
-  }
-};

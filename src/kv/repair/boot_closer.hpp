@@ -9,6 +9,7 @@
 
 #include "cluster/administration.hpp"
 #include "kv/repair/agreement.hpp"
+#include "kv/repair/repair_limits.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
@@ -18,12 +19,6 @@
 #include <vector>
 
 namespace ouro::kv {
-
-struct CloserLimits {
-  Duration interval = std::chrono::seconds(5);
-  /// So long the cluster must not have changed: restarts seldom come alone.
-  Duration calm = std::chrono::seconds(30);
-};
 
 /// For use on one data loop of a node. Does something only where the leader is. Borrows its parts.
 class BootCloser {

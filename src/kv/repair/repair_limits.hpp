@@ -9,6 +9,12 @@
 
 namespace ouro::kv {
 
+struct CloserLimits {
+  Duration interval = std::chrono::seconds(5);
+  /// So long the cluster must not have changed: restarts seldom come alone.
+  Duration calm = std::chrono::seconds(30);
+};
+
 /// Of one event loop.
 struct RepairLimits {
   Duration interval = std::chrono::seconds(1);  ///< Between comparisons with one peer.
@@ -26,6 +32,7 @@ struct RepairLimits {
   std::uint64_t log_bytes = std::uint64_t{256} << 20;
   /// Of dropped buckets that nobody uses again; the cluster forgets what is beyond.
   std::size_t old_names = 1000;
+  CloserLimits closer = {};  ///< When ended boots are closed.
 };
 
 }  // namespace ouro::kv

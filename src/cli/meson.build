@@ -18,6 +18,7 @@ cli_units = {
   ),
   'cli_commands': files(
     'commands/access_commands.cpp',
+    'commands/add_command.cpp',
     'commands/bench.cpp',
     'commands/certificate_commands.cpp',
     'commands/command_doc.cpp',
@@ -36,6 +37,8 @@ cli_units = {
     'commands/key_commands.cpp',
     'commands/log_lines.cpp',
     'commands/manual.cpp',
+    'commands/member_commands.cpp',
+    'commands/member_pages.cpp',
     'commands/node_commands.cpp',
     'commands/node_compact.cpp',
     'commands/operations.cpp',
@@ -47,6 +50,7 @@ cli_units = {
     'commands/shell.cpp',
     'commands/strong_commands.cpp',
     'commands/top.cpp',
+    'commands/type_hints.cpp',
     'commands/used_buckets.cpp',
     # Apart from their folder, where a file-local name clashes.
     'demo/demo_control.cpp',

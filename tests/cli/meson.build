@@ -10,4 +10,5 @@ suites += {'cli': [
     'log_lines_test.cpp',
     'manual_test.cpp',
     'recover_report_test.cpp',
+    'typed_buckets_test.cpp',
   ), [cli, json]]}

@@ -118,6 +118,7 @@ std::string node_rows(const Json& document, std::vector<std::string> heading,
                       const NodeRows& rows_of);
 
 // The groups of commands.
+void add_addition(CLI::App& app, Chosen& chosen);
 void add_bench(CLI::App& app, Chosen& chosen);
 void add_buckets(CLI::App& app, Chosen& chosen);
 void add_bundle(CLI::App& debug, Chosen& chosen);
@@ -130,7 +131,9 @@ void add_edit(CLI::App& app, Chosen& chosen);
 void add_engine(CLI::App& app, Chosen& chosen);
 void add_inspection(CLI::App& app, Chosen& chosen);
 void add_key_commands(CLI::App& app, Chosen& chosen);
+void add_member_commands(CLI::App& app, Chosen& chosen);
 void add_operations(CLI::App& app, Chosen& chosen);
+void add_patch(CLI::App& app, Chosen& chosen);
 void add_ring(CLI::App& app, Chosen& chosen);
 void add_scans(CLI::App& app, Chosen& chosen);
 void add_security(CLI::App& app, Chosen& chosen);

@@ -4,9 +4,11 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/interchange/batch_client.hpp"
 #include "cli/interchange/batch_operation.hpp"
+#include "cli/interchange/document_edit.hpp"
 #include "cli/interchange/export_line.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -61,6 +63,7 @@ class Draft {
     return *std::move(result);
   }
 
+  const std::string& path() const { return path_; }
   void keep() { say("your text is saved in " + std::exchange(path_, "")); }
 
  private:
@@ -89,6 +92,7 @@ class KeyRevision {
   }
 
   const std::vector<StoredValue>& values() const { return values_; }
+  std::string type() const { return found_.value("type", "value"); }
   std::string modified(std::size_t sibling) const {
     return found_.at("values").at(sibling).value("last_modified", "");
   }
@@ -103,6 +107,17 @@ class KeyRevision {
     const int code = found_.contains("context") ? write_with_context(value) : write_if_same(value);
     if (code == done) say("stored");
     return code;
+  }
+
+  /// Sends a merge patch, and returns an exit code.
+  int patch(std::string_view body) {
+    const std::optional<Json> result = batches_.run_one(
+        patch_operation(arguments_.bucket, arguments_.key, body, std::nullopt), true);
+    if (!result) return batches_.exit_code();
+    const client::Answer answer = answer_of_result(*result);
+    if (!answer.ok()) return tell_failure(answer, true);
+    say("stored");
+    return done;
   }
 
  private:
@@ -184,15 +199,44 @@ StoredValue joined_values(const std::vector<StoredValue>& values) {
   return joined;
 }
 
+int report_editor_failure() {
+  say_error("the editor failed, so nothing was stored",
+            "set VISUAL or EDITOR to use another editor");
+  return failed;
+}
+
+/// Sends only the changed fields, so that concurrent changes of other fields survive.
+int edit_document(KeyRevision& revision, const EditArguments& arguments) {
+  const std::string before = revision.values().empty() ? "{}" : revision.values().front().bytes;
+  const Result<std::string> shown = indented_document(before);
+  if (!shown) return tell_failure(Error{ErrorCode::corruption, shown.error().message}, false);
+  Draft draft;
+  const std::optional<std::string> after = draft.edit(*shown);
+  if (!after) return report_editor_failure();
+  const Result<std::string> patch = merge_patch_between(before, *after);
+  if (patch && *patch == "{}") {
+    say("nothing was changed");
+    return done;
+  }
+  if (!patch) {
+    const bool has_null = patch.error().code == ErrorCode::unsupported;
+    say_error(patch.error().message + "; nothing was stored",
+              (has_null ? "remove the field, or replace the whole document with: "
+                        : "correct the text, and replace the whole document with: ") +
+                  shell_command(with_operands({"ouro", "put"},
+                                              {arguments.bucket, arguments.key, "@" + draft.path()},
+                                              {"--ttl", "keep"})));
+  }
+  const int code = patch ? revision.patch(*patch) : failed;
+  if (code != done) draft.keep();
+  return code;
+}
+
 int edit_and_write(KeyRevision& revision, int code_if_unchanged) {
   StoredValue value = joined_values(revision.values());
   Draft draft;
   std::optional<std::string> after = draft.edit(value.bytes);
-  if (!after) {
-    say_error("the editor failed, so nothing was stored",
-              "set VISUAL or EDITOR to use another editor");
-    return failed;
-  }
+  if (!after) return report_editor_failure();
   if (*after == value.bytes) {
     say("nothing was changed");
     return code_if_unchanged;
@@ -208,6 +252,13 @@ int edit(const EditArguments& arguments) {
   if (!connection) return tell_failure(connection.error(), false);
   KeyRevision revision(*connection, arguments);
   if (const int code = revision.read(true); code != done) return code;
+  const std::string type = revision.type();
+  if (type == "document") return edit_document(revision, arguments);
+  if (type != "value") {
+    say_error(fmt::format("a {} cannot be edited", type),
+              type_hint(type, type, arguments.bucket, arguments.key));
+    return conflict;
+  }
   if (revision.values().size() <= 1) return edit_and_write(revision, done);
   say_error(
       "the key has concurrent values",
@@ -260,8 +311,10 @@ void add_name(CLI::App& command, EditArguments& arguments) {
 
 void add_edit(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<EditArguments>();
-  CLI::App& change = add_command(app, "edit", "Edit a value in your editor (VISUAL, EDITOR)",
-                                 "  ouro edit cities lisbon");
+  CLI::App& change =
+      add_command(app, "edit", "Edit a value in your editor (VISUAL, EDITOR)",
+                  "  ouro edit cities lisbon\n"
+                  "Of a document, only the changed fields are sent, as a merge patch.");
   add_name(change, *arguments);
   on_chosen(change, chosen, [arguments] { return edit(*arguments); });
   CLI::App& settle =

@@ -1,17 +1,22 @@
 // `ouro export`: writes the keys of a bucket as JSON Lines.
+#include "base/base64.hpp"
 #include "cli/commands/interchange_commands.hpp"
+#include "cli/commands/member_pages.hpp"
 #include "cli/commands/scans.hpp"
 #include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/interchange/batch_client.hpp"
 #include "cli/interchange/export_line.hpp"
 #include "cli/interchange/files.hpp"
+#include "cli/plural.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <utility>
 
@@ -23,22 +28,22 @@ struct ExportArguments : ScanArguments {
 };
 
 /// Writes the line of each listed key. An ordinary listing has neither siblings nor metadata, so
-/// its keys are read again in batches.
+/// its keys are read again in batches. So are the members of sets, whose pages have no expiry.
 class BucketExporter {
  public:
-  BucketExporter(const ExportArguments& arguments, BatchClient& batches, OutputFile& file)
+  BucketExporter(const ExportArguments& arguments, const Connection& connection,
+                 BatchClient& batches, OutputFile& file)
       : arguments_(arguments),
         file_(file),
         batches_(batches),
+        client_(connection.nodes, connection.credentials),
         progress_("exporting keys of " + arguments.bucket, 0) {}
 
   /// Both return false after reporting a failure.
-  bool add(const Json& item) {
+  bool add(const Json& item, const std::string& type) {
+    type_ = type;
     if (arguments_.snapshot) return write(item, item);
-    items_.push_back(item);
-    listed_bytes_ += item.value("size", std::size_t{0});
-    return (items_.size() < client_batch_operations && listed_bytes_ < client_batch_bytes) ||
-           flush();
+    return type == "set" ? add_set(item) : enqueue(item);
   }
 
   bool flush() {
@@ -68,17 +73,46 @@ class BucketExporter {
   std::uint64_t written() const { return written_; }
 
  private:
+  bool enqueue(const Json& item) {
+    items_.push_back(item);
+    listed_bytes_ += item.value("size", std::size_t{0});
+    return (items_.size() < client_batch_operations && listed_bytes_ < client_batch_bytes) ||
+           flush();
+  }
+
+  bool add_set(Json item) {
+    const Result<std::string> key =
+        item.contains("key") ? Result<std::string>(item.value("key", ""))
+                             : decode_base64(item.value("key_base64", ""), Base64::standard);
+    if (!key) return fail(tell_failure(key.error(), false));
+    client::Options options;
+    options.timeout = std::chrono::milliseconds(std::min(arguments_.reach.timeout_ms, 60'000U));
+    if (arguments_.partial) options.r = 1;
+    const Result<client::Answer> last = for_each_member(
+        client_, arguments_.reach, client::key_target(arguments_.bucket, *key, options),
+        [this, &item](const std::string& member) {
+          item["member"] = member;
+          return enqueue(item);
+        });
+    // A set that is not found was emptied since it was listed.
+    if (last && (last->ok() || last->status == 404)) return exit_code_ == done;
+    return fail(tell_failure(last, false, "the export is incomplete; run it again",
+                             "key " + quoted_excerpt(*key)));
+  }
+
   std::string read_operation(const Json& item) const {
     Json operation{{"op", "get"}, {"bucket", arguments_.bucket}};
-    for (const char* const name : {"key", "key_base64"})
+    for (const char* const name : {"key", "key_base64", "member"})
       if (item.contains(name)) operation[name] = item.at(name);
     if (arguments_.partial) operation["r"] = 1;
     return operation.dump();
   }
 
   bool write(const Json& item, const Json& result) {
-    if (const Status added = file_.write(export_line(arguments_.bucket, item, result) + '\n');
-        !added) {
+    const std::string line = type_ == "value"
+                                 ? export_line(arguments_.bucket, item, result)
+                                 : typed_export_line(arguments_.bucket, type_, item, result);
+    if (const Status added = file_.write(line + '\n'); !added) {
       say_error(added.error().message, "");
       return fail(failed);
     }
@@ -94,7 +128,9 @@ class BucketExporter {
   const ExportArguments& arguments_;
   OutputFile& file_;
   BatchClient& batches_;
+  client::Client client_;
   Progress progress_;
+  std::string type_;
   std::vector<Json> items_;
   std::size_t listed_bytes_ = 0;
   std::uint64_t written_ = 0;
@@ -127,10 +163,11 @@ int run_export(const ExportArguments& arguments) {
   const Result<std::unique_ptr<OutputFile>> file = OutputFile::open(arguments.file);
   if (!file) return tell_failure(file.error(), false);
   std::uint64_t written = 0;
+  std::string type;
   {
-    BucketExporter exporter(arguments, batches, **file);
-    const int listed = for_each_key(arguments, arguments.snapshot,
-                                    [&exporter](const Json& item) { return exporter.add(item); });
+    BucketExporter exporter(arguments, *connection, batches, **file);
+    const auto add = [&exporter, &type](const Json& item) { return exporter.add(item, type); };
+    const int listed = for_each_key(arguments, arguments.snapshot, add, &type);
     if (listed == done) exporter.flush();
     if (exporter.exit_code() != done) return exporter.exit_code();
     if (listed != done) return listed;
@@ -145,7 +182,7 @@ int run_export(const ExportArguments& arguments) {
   }
   if (const Status kept = (*file)->commit(); !kept) return tell_failure(kept.error(), false);
   if (doubt) say("warning: " + *doubt + "; check the name with: ouro bucket list");
-  say(fmt::format("exported {} key{}", written, written == 1 ? "" : "s"));
+  say("exported " + with_noun(written, type == "set" ? "member" : "key"));
   return done;
 }
 

@@ -4,6 +4,7 @@
 #include "base/base64.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -20,30 +21,6 @@
 namespace ouro::cli {
 namespace {
 
-client::Options options_of(const KeyCommand& command) {
-  client::Options options;
-  options.r = command.r;
-  options.w = command.w;
-  options.consistency = command.consistency;
-  options.ttl_seconds = command.ttl_seconds;
-  options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
-  options.context = command.context;
-  options.content_type = command.content_type;
-  if (const auto& etag = command.if_match) {
-    const bool bare = *etag != "*" && !etag->starts_with('"');
-    options.fields.emplace_back("If-Match", bare ? '"' + *etag + '"' : *etag);
-  }
-  if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
-  if (const auto& fence = command.fence) {
-    const std::size_t colon = fence->rfind(':');  // the name may have colons too
-    options.fields.emplace_back(
-        "If-Fence", "lock=" + fence->substr(0, colon) + ";token=" + fence->substr(colon + 1));
-  }
-  if (command.lease) options.fields.emplace_back("Ouro-Lease", *command.lease);
-  if (command.keep_ttl) options.fields.emplace_back("Ouro-TTL", "keep");
-  return options;
-}
-
 Result<std::string> read_value(const std::string& typed) {
   if (typed == "-") return net::read_standard_input(kv::value_size_max);
   if (!typed.starts_with('@')) return typed;
@@ -51,42 +28,36 @@ Result<std::string> read_value(const std::string& typed) {
 }
 
 Result<client::Answer> perform(const KeyCommand& command, client::Client& client) {
-  const client::Options options = options_of(command);
-  switch (command.what) {
-    case KeyCommand::What::get:
-      return client.get(command.bucket, command.key, options);
-    case KeyCommand::What::del:
-      return client.remove(command.bucket, command.key, options);
-    case KeyCommand::What::put:
-      break;
-  }
+  const client::Options options = key_options(command);
+  if (command.what == KeyCommand::What::get)
+    return client.get(command.bucket, command.key, options);
+  if (command.what == KeyCommand::What::del)
+    return client.remove(command.bucket, command.key, options);
   Result<std::string> value = read_value(command.value);
   if (!value) return value.error();
-  return client.put(command.bucket, command.key, *std::move(value), options);
+  if (command.what == KeyCommand::What::put)
+    return client.put(command.bucket, command.key, *std::move(value), options);
+  Request request = key_request(command, "PATCH");
+  request.body = *std::move(value);
+  return ask(client, command.reach, request);
 }
 
 /// Empty where the general hint fits.
 std::string next_step(const Result<client::Answer>& answer, const KeyCommand& command) {
   const bool writes = command.what != KeyCommand::What::get;
   if (exit_code_of(answer, writes) == indeterminate)
-    return "the write may or may not have been applied: read the key before retrying";
+    return command.idempotency_key.empty()
+               ? "the write may or may not have been applied: read the key before retrying"
+               : "the write may or may not have been applied: retry with the same "
+                 "--idempotency-key";
+  const bool adds = command.what == KeyCommand::What::add;
+  if (answer && (answer->code == "wrong_type" || (adds && answer->code == "cas_needs_strong")))
+    return type_hint(bucket_type_of(*answer), command.needed_type, command.bucket, command.key);
   if (!answer || answer->code != "quorum_not_met") return "";
+  if (adds && bucket_type_of(*answer) != "counter") return "";  // a strong bucket has no -w
   return fmt::format(
       "retry with {} 1, or see: {}", writes ? "-w" : "-r",
       shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));
-}
-
-void tell_problem(const client::Answer& answer, const KeyCommand& command) {
-  const std::string name = command.bucket + "/" + command.key;
-  if (answer.status == 404 && command.what != KeyCommand::What::put) {
-    say_error(name + " does not exist", "");
-  } else if (answer.status == 300) {
-    say_error(name + " has several concurrent values",
-              "run `ouro resolve` to choose or merge them; or pass --siblings to print them as "
-              "JSON, then put the merged value with their context");
-  } else {
-    tell_failure(answer, command.what != KeyCommand::What::get, next_step(answer, command), name);
-  }
 }
 
 void tell_details(const client::Answer& answer) {
@@ -94,6 +65,7 @@ void tell_details(const client::Answer& answer) {
     if (!value.empty()) say(fmt::format("{:<14}{}", name, value));
   };
   line("status", std::to_string(answer.status));
+  line("type", std::string(answer.field("Ouro-Type")));
   line("content-type", answer.content_type);
   line("etag", answer.etag);
   line("expires", std::string(answer.field("Ouro-Expires")));
@@ -117,6 +89,7 @@ std::string answer_json(const client::Answer& answer, bool reads) {
     if (!value.empty()) document[name] = value;
   };
   tell("etag", answer.etag.size() > 2 ? answer.etag.substr(1, answer.etag.size() - 2) : "");
+  tell("bucket_type", std::string(answer.field("Ouro-Type")));
   tell("context", answer.context);
   tell("replicas", answer.replicas);
   if (answer.status >= 300) {
@@ -132,19 +105,10 @@ std::string answer_json(const client::Answer& answer, bool reads) {
   return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-int report(const Result<client::Answer>& answer, const KeyCommand& command) {
-  const bool writes = command.what != KeyCommand::What::get;
-  if (!answer) return tell_failure(answer, writes, next_step(answer, command));
-  const int code = exit_code_of(answer, writes);
-  if (command.reach.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
-  if (command.verbose) tell_details(*answer);
-  const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
-  if (!writes && shows && !write_value(answer->body)) {
-    say_error("cannot write to standard output", "");
-    return failed;
-  }
-  if (!shows) tell_problem(*answer, command);
-  return code;
+bool is_partial_set(const client::Answer& answer) {
+  if (bucket_type_of(answer) != "set") return false;
+  const Json page = parse_response(answer.body);
+  return page.is_object() && page.value("more", false);
 }
 
 /// The file from which curl reads the value; empty if the value is typed.
@@ -156,22 +120,18 @@ std::string curl_body_file(const std::string& typed) {
 
 /// What perform() sends.
 Request curl_request(const KeyCommand& command) {
-  const client::Options options = options_of(command);
-  Request request{"GET", client::key_target(command.bucket, command.key, options)};
-  if (command.what == KeyCommand::What::get) return request;
-  request.method = command.what == KeyCommand::What::put ? "PUT" : "DELETE";
-  request.fields = options.fields;
-  if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
-  if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
-  if (options.ttl_seconds)
-    request.fields.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
+  using What = KeyCommand::What;
+  Request request = key_request(command, command.what == What::get   ? "GET"
+                                         : command.what == What::put ? "PUT"
+                                         : command.what == What::del ? "DELETE"
+                                                                     : "PATCH");
   if (curl_body_file(command.value).empty()) request.body = command.value;
   return request;
 }
 
 int run_key_command(const KeyCommand& command) {
   const auto run = [&command](client::Client& client) {
-    return report(perform(command, client), command);
+    return report_key_response(perform(command, client), command);
   };
   return with_client(command.reach, curl_request(command), run, curl_body_file(command.value));
 }
@@ -217,12 +177,7 @@ void add_key_command(CLI::App& app, Chosen& chosen, const std::string& word,
     add_ttl_or_keep(command, key.ttl_seconds, key.keep_ttl);
   }
   add_node(command, key.reach);
-  if (gets)
-    command.add_option("-r", key.r, "Number of replicas that must respond");
-  else
-    command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
-  command.add_option("--consistency", key.consistency, "Consistency level")
-      ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
+  add_quorum_options(command, key);
   if (!gets)
     command.add_option(
         "--context", key.context,
@@ -238,6 +193,114 @@ void add_key_command(CLI::App& app, Chosen& chosen, const std::string& word,
 }
 
 }  // namespace
+
+client::Options key_options(const KeyCommand& command) {
+  client::Options options;
+  options.r = command.r;
+  options.w = command.w;
+  options.consistency = command.consistency;
+  options.ttl_seconds = command.ttl_seconds;
+  options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
+  options.context = command.context;
+  options.content_type = command.content_type;
+  if (const auto& etag = command.if_match) {
+    const bool bare = *etag != "*" && !etag->starts_with('"');
+    options.fields.emplace_back("If-Match", bare ? '"' + *etag + '"' : *etag);
+  }
+  if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
+  if (const auto& fence = command.fence) {
+    const std::size_t colon = fence->rfind(':');  // the name may have colons too
+    options.fields.emplace_back(
+        "If-Fence", "lock=" + fence->substr(0, colon) + ";token=" + fence->substr(colon + 1));
+  }
+  if (command.lease) options.fields.emplace_back("Ouro-Lease", *command.lease);
+  if (command.keep_ttl) options.fields.emplace_back("Ouro-TTL", "keep");
+  if (!command.idempotency_key.empty())
+    options.fields.emplace_back("Idempotency-Key", command.idempotency_key);
+  return options;
+}
+
+Request key_request(const KeyCommand& command, std::string method) {
+  const client::Options options = key_options(command);
+  Request request{std::move(method), client::key_target(command.bucket, command.key, options)};
+  request.fields = options.fields;
+  if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
+  if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
+  if (options.ttl_seconds)
+    request.fields.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
+  return request;
+}
+
+int report_key_response(const Result<client::Answer>& answer, const KeyCommand& command) {
+  if (!answer) return report_key_failure(answer, command);
+  const bool writes = command.what != KeyCommand::What::get;
+  const int code = exit_code_of(answer, writes);
+  if (command.reach.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
+  if (command.verbose) tell_details(*answer);
+  const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
+  if (!shows) return report_key_failure(answer, command);
+  if (writes) return code;
+  if (!write_value(answer->body)) {
+    say_error("cannot write to standard output", "");
+    return failed;
+  }
+  if (is_partial_set(*answer))
+    say("hint: this is the first page; print all members with: " +
+        shell_command(with_operands({"ouro", "members", "list"}, {command.bucket, command.key})));
+  return code;
+}
+
+int report_key_failure(const Result<client::Answer>& answer, const KeyCommand& command) {
+  const bool writes = command.what != KeyCommand::What::get;
+  const std::string name = command.bucket + "/" + command.key;
+  if (answer && answer->status == 404 && (!writes || command.what == KeyCommand::What::del)) {
+    say_error(name + " does not exist", "");
+  } else if (answer && answer->status == 300) {
+    say_error(name + " has several concurrent values",
+              "run `ouro resolve` to choose or merge them; or pass --siblings to print them as "
+              "JSON, then put the merged value with their context");
+  } else {
+    tell_failure(answer, writes, next_step(answer, command), name);
+  }
+  return exit_code_of(answer, writes);
+}
+
+void add_quorum_options(CLI::App& command, KeyCommand& key) {
+  const bool gets = key.what == KeyCommand::What::get;
+  if (gets)
+    command.add_option("-r", key.r, "Number of replicas that must respond");
+  else
+    command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
+  command.add_option("--consistency", key.consistency, "Consistency level")
+      ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
+  if (!gets)
+    command.add_option("--idempotency-key", key.idempotency_key,
+                       "A retry with the same key is applied only once");
+}
+
+void add_patch(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<KeyCommand>();
+  KeyCommand& key = *arguments;
+  key.what = KeyCommand::What::patch;
+  key.content_type = "application/merge-patch+json";
+  key.reach.timeout_ms = 5000;
+  CLI::App& command = add_command(
+      app, "patch", "Change fields of a document with a JSON merge patch",
+      "  ouro bucket set users type=document\n"
+      "  ouro patch users ann '{\"city\":\"Porto\"}'\n"
+      "  ouro patch users ann '{\"city\":null}'       null removes a field\n"
+      "  ouro patch users ann @change.json --ttl 1h  the TTL applies only if the key is created");
+  command.add_option("BUCKET", key.bucket, "A bucket with type=document")->required();
+  command.add_option("KEY", key.key, "An absent key is created")->required();
+  command.add_option("JSON", key.value, "An object, @FILE, or - for standard input")->required();
+  add_ttl(command, key.ttl_seconds);
+  add_node(command, key.reach);
+  add_quorum_options(command, key);
+  add_timeout(command, key.reach.timeout_ms, 60'000);
+  command.add_flag("-v,--verbose", key.verbose, "Print details to standard error");
+  add_json_and_curl(command, key.reach);
+  on_chosen(command, chosen, arguments, run_key_command);
+}
 
 void add_key_commands(CLI::App& app, Chosen& chosen) {
   using What = KeyCommand::What;

@@ -1,4 +1,4 @@
-// `ouro get`, `ouro put` and `ouro del`.
+// `ouro get`, `ouro put`, `ouro patch` and `ouro del`, and what other commands for one key share.
 #pragma once
 
 #include "cli/commands/command_set.hpp"
@@ -11,7 +11,7 @@ namespace ouro::cli {
 
 /// The value's bytes go to standard output, all else to standard error.
 struct KeyCommand {
-  enum class What { get, put, del } what = What::get;
+  enum class What { get, put, del, patch, add } what = What::get;
   std::string bucket;
   std::string key;
   std::string value;  ///< As typed: text, @FILE or -.
@@ -30,6 +30,22 @@ struct KeyCommand {
   std::optional<std::string> fence{};  ///< NAME:TOKEN
   std::optional<std::string> lease{};
   bool keep_ttl = false;  ///< --ttl keep
+  std::string idempotency_key{};
+  std::string needed_type = "document";  ///< What to suggest if the bucket holds plain values.
 };
+
+client::Options key_options(const KeyCommand& command);
+
+/// The request for the command's key, without a body.
+Request key_request(const KeyCommand& command, std::string method);
+
+/// Prints the response as the command's flags say, and returns the exit code.
+int report_key_response(const Result<client::Answer>& answer, const KeyCommand& command);
+
+/// Reports a response that is no success, with the next step, and returns the exit code.
+int report_key_failure(const Result<client::Answer>& answer, const KeyCommand& command);
+
+/// -r or -w, --consistency, and for writes --idempotency-key. `key.what` must be set.
+void add_quorum_options(CLI::App& command, KeyCommand& key);
 
 }  // namespace ouro::cli

@@ -1,6 +1,7 @@
 // `ouro scan`: the keys of a bucket.
 #include "cli/commands/scans.hpp"
 
+#include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -33,7 +34,8 @@ std::string first_target(const ScanArguments& scan, bool values) {
 std::string line_of(const Json& item, const ScanArguments& scan) {
   if (scan.reach.json) return for_standard_output(item.dump());
   std::string line = for_standard_output(listed_key(item));
-  if (scan.values) line += "\t" + for_standard_output(listed_value(item));
+  const bool has_value = item.contains("value") || item.contains("value_base64");  // not a set
+  if (scan.values && has_value) line += "\t" + for_standard_output(listed_value(item));
   return line;
 }
 
@@ -64,7 +66,7 @@ std::string for_standard_output(std::string text) {
 }
 
 int for_each_key(const ScanArguments& scan, bool values,
-                 const std::function<bool(const Json&)>& each) {
+                 const std::function<bool(const Json&)>& each, std::string* type) {
   Result<client::Client> client = client_for(scan.reach);
   if (!client) return tell_failure(client.error(), false);
   const std::string first = first_target(scan, values);
@@ -85,6 +87,7 @@ int for_each_key(const ScanArguments& scan, bool values,
       say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
     }
+    if (type != nullptr) *type = bucket_type_of(*answer);
     if (page.value("partial", false) && !warned) {
       say_error(
           "partial result: too few replicas responded, so keys may be missing and deleted keys may "

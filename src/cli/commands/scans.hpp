@@ -31,8 +31,9 @@ std::string listed_value(const Json& item);
 std::string for_standard_output(std::string text);
 
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
-/// have them. Says what went wrong, and returns the exit code.
+/// have them. Says what went wrong, and returns the exit code. `type`, if given, receives the
+/// bucket's type before the first call.
 int for_each_key(const ScanArguments& scan, bool values,
-                 const std::function<bool(const Json&)>& each);
+                 const std::function<bool(const Json&)>& each, std::string* type = nullptr);
 
 }  // namespace ouro::cli

@@ -66,7 +66,7 @@ void add_api(CLI::App& app, Chosen& chosen) {
                                   "  ouro api GET /openapi.json          list all routes");
   command.add_option("METHOD", arguments->method)
       ->required()
-      ->transform(CLI::IsMember({"GET", "PUT", "POST", "DELETE"}, CLI::ignore_case));
+      ->transform(CLI::IsMember({"GET", "PUT", "POST", "PATCH", "DELETE"}, CLI::ignore_case));
   command.add_option("PATH", arguments->target)->required();
   command.add_option("BODY", arguments->body, "Text, @FILE, or - for standard input");
   command.add_option("-H,--header", arguments->fields,

@@ -20,10 +20,8 @@ namespace {
 
 struct StrongArguments {
   Reach reach;
-  std::string bucket, key, lease, idempotency_key;
-  std::string number;                            // as typed: the node validates it
-  std::uint64_t ttl_seconds = 0;                 // of a lease
-  std::optional<std::uint64_t> key_ttl_seconds;  // of a key that an add creates
+  std::string bucket, lease, idempotency_key;
+  std::uint64_t ttl_seconds = 0;  // of a lease
   bool accept_data_loss = false;
 };
 
@@ -38,16 +36,6 @@ Request with_idempotency_key(Request request, const StrongArguments& arguments) 
   if (!arguments.idempotency_key.empty())
     request.fields.emplace_back("Idempotency-Key", arguments.idempotency_key);
   return request;
-}
-
-int send_add(const StrongArguments& arguments) {
-  const std::string target =
-      strong_path(arguments, "kv", "/" + percent_encode(arguments.key, true)) +
-      "&add=" + percent_encode(arguments.number, false);
-  Request request = with_idempotency_key({"POST", target}, arguments);
-  if (arguments.key_ttl_seconds)
-    request.fields.emplace_back("Ouro-TTL", std::to_string(*arguments.key_ttl_seconds));
-  return ask_and_print(arguments.reach, request, [](const Json& sum) { return sum.dump() + "\n"; });
 }
 
 int send_txn(const StrongArguments& arguments) {
@@ -196,24 +184,14 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
 
 void add_strong_commands(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<StrongArguments>();
-  CLI::App& add = add_bucket_command(
-      app, "add", "Add to a number atomically and print the sum",
-      "  ouro add stock apples 5\n  ouro add stock apples -3\n"
-      "  ouro add requests ann 1 --ttl 1m           the TTL applies only if the key is created",
-      *arguments);
-  add.add_option("KEY", arguments->key, "An absent key counts as 0")->required();
-  add.add_option("NUMBER", arguments->number, "A 64-bit signed integer")->required();
-  add_ttl(add, arguments->key_ttl_seconds);
-  on_chosen(add, chosen, [arguments] { return send_add(*arguments); });
   CLI::App& txn = add_bucket_command(
       app, "txn", "Run the transaction on standard input and print its result",
       "  ouro txn bank < transfer.json              exits with 4 if a compare fails\n"
       R"(  echo '{"then":[{"op":"delete","prefix":"tmp/"}]}' | ouro txn bank)",
       *arguments);
   on_chosen(txn, chosen, [arguments] { return send_txn(*arguments); });
-  for (CLI::App* const command : {&add, &txn})
-    command->add_option("--idempotency-key", arguments->idempotency_key,
-                        "A retry with the same key is applied only once");
+  txn.add_option("--idempotency-key", arguments->idempotency_key,
+                 "A retry with the same key is applied only once");
   add_lease_commands(app, chosen);
   add_lock_command(app, chosen);
 }

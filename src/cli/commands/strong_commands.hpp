@@ -5,7 +5,7 @@
 
 namespace ouro::cli {
 
-/// `ouro add`, `ouro txn`, `ouro lease` and `ouro lock`.
+/// `ouro txn`, `ouro lease` and `ouro lock`.
 void add_strong_commands(CLI::App& app, Chosen& chosen);
 
 /// `ouro bucket shards` and `ouro bucket recover`.

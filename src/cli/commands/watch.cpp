@@ -52,7 +52,10 @@ void print(const Json& event, const WatchArguments& arguments) {
   const auto append = [&line](const Json& value) {
     line.append("\t").append(for_standard_output(listed_value(value)));
   };
-  if (event.contains("value") || event.contains("value_base64")) append(event);
+  if (event.contains("member"))
+    line.append("\t").append(for_standard_output(event.value("member", "")));
+  else if (event.contains("value") || event.contains("value_base64"))
+    append(event);
   for (const Json& sibling : event.value("values", Json::array())) append(sibling);
   print_data(fmt::format("{:<7} {}\n", event.value("event", "put"), line));
 }

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <numeric>
 #include <utility>
 
@@ -96,10 +97,10 @@ std::optional<Json> BatchClient::run_one(std::string operation, bool writes) {
 }
 
 Result<client::Answer> BatchClient::send_parts(const std::string& bucket,
-                                               const std::vector<std::string>& parts) {
+                                               const std::vector<std::string>& parts,
+                                               const std::string& query) {
   const std::string path = "/v1/backup/records/" + percent_encode(bucket, false);
-  sdk::Request request{
-      "POST", path + "?repeated=1", {{"Content-Type", "application/octet-stream"}}};
+  sdk::Request request{"POST", path + query, {{"Content-Type", "application/octet-stream"}}};
   request.timeout = std::chrono::seconds(70);  // longer than the route's own deadline
   Result<client::Answer> answer = client::Answer();
   for (const std::string& part : parts) {
@@ -113,9 +114,14 @@ Result<client::Answer> BatchClient::send_parts(const std::string& bucket,
 }
 
 std::optional<client::Answer> BatchClient::restore(const std::string& bucket,
-                                                   const std::vector<std::string>& parts) {
+                                                   const std::vector<std::string>& parts,
+                                                   bool is_counter) {
+  std::string query = "?repeated=1";
+  if (is_counter)
+    query +=
+        "&restore=" + std::to_string(std::hash<std::string>()(sdk::new_idempotency_key()) | 1U);
   Result<client::Answer> answer =
-      retry_batch([&] { return send_parts(bucket, parts); },
+      retry_batch([&] { return send_parts(bucket, parts, query); },
                   [](const Result<client::Answer>& last) {
                     return last && (last->retryable || last->indeterminate);
                   });

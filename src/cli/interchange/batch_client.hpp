@@ -37,9 +37,10 @@ class BatchClient {
   std::optional<Json> run_one(std::string operation, bool writes);
 
   /// Replaces a key with the parts of a backup record, and returns the node's last response, which
-  /// may be an error. If there is none, reports that and returns nothing.
+  /// may be an error. If there is none, reports that and returns nothing. `is_counter` gives
+  /// the attempts one id, so that they count once.
   std::optional<client::Answer> restore(const std::string& bucket,
-                                        const std::vector<std::string>& parts);
+                                        const std::vector<std::string>& parts, bool is_counter);
 
   /// The exit code for the failure that was reported.
   int exit_code() const { return exit_code_; }
@@ -48,7 +49,8 @@ class BatchClient {
   std::optional<Json> post(const std::string& body, std::size_t count, bool writes);
   /// Stops at the first part that fails.
   Result<client::Answer> send_parts(const std::string& bucket,
-                                    const std::vector<std::string>& parts);
+                                    const std::vector<std::string>& parts,
+                                    const std::string& query);
 
   sdk::Transport transport_;
   std::chrono::milliseconds timeout_;

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
@@ -52,6 +53,15 @@ void put_meta_field(std::string& out, std::string_view meta) {
   out.append(object).append(1, '}');
 }
 
+std::string finish_write(std::string out, const BatchPut& put, const StoredValue& value) {
+  if (const std::optional<std::uint64_t> ttl = ttl_to_write(value, put.now_ms))
+    out += fmt::format(R"(,"ttl":{})", *ttl);
+  if (!put.context.empty()) put_text_field(out, "context", put.context);
+  if (!put.idempotency_key.empty()) put_text_field(out, "idempotency_key", put.idempotency_key);
+  out += '}';
+  return out;
+}
+
 /// The size of the key's values as a replica counts it.
 std::uint64_t stored_size(const ImportRecord& record) {
   std::uint64_t size = record.values.size() * kv::size_of(kv::Sibling());
@@ -77,11 +87,24 @@ std::string put_operation(const BatchPut& put, const StoredValue& value) {
   put_value_field(out, value.bytes);
   if (!value.content_type.empty()) api::put_json_bytes(out, "content_type", value.content_type);
   put_meta_field(out, value.meta);
-  if (const std::optional<std::uint64_t> ttl = ttl_to_write(value, put.now_ms))
-    out += fmt::format(R"(,"ttl":{})", *ttl);
-  if (!put.context.empty()) put_text_field(out, "context", put.context);
-  if (!put.idempotency_key.empty()) put_text_field(out, "idempotency_key", put.idempotency_key);
+  return finish_write(std::move(out), put, value);
+}
+
+std::string add_operation(const BatchPut& put, std::int64_t amount, const StoredValue& value) {
+  return finish_write(
+      start_operation("add", put.bucket, put.key) + fmt::format(R"(,"by":{})", amount), put, value);
+}
+
+std::string patch_operation(std::string_view bucket, std::string_view key, std::string_view body,
+                            std::optional<std::uint64_t> ttl_seconds) {
+  std::string out = start_operation("patch", bucket, key);
+  put_value_field(out, body);
+  if (ttl_seconds) out += fmt::format(R"(,"ttl":{})", *ttl_seconds);
   return out + '}';
+}
+
+std::string delete_operation(std::string_view bucket, std::string_view key) {
+  return start_operation("delete", bucket, key) + '}';
 }
 
 std::string get_operation(std::string_view bucket, std::string_view key) {

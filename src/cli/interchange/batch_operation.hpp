@@ -22,6 +22,12 @@ struct BatchPut {
 /// Each returns one operation as JSON text. `value` must not have expired.
 std::string put_operation(const BatchPut& put, const StoredValue& value);
 std::string get_operation(std::string_view bucket, std::string_view key);
+std::string delete_operation(std::string_view bucket, std::string_view key);
+/// Adds `amount` to a counter, with the expiry of `value`.
+std::string add_operation(const BatchPut& put, std::int64_t amount, const StoredValue& value);
+/// `body` is that of a PATCH request.
+std::string patch_operation(std::string_view bucket, std::string_view key, std::string_view body,
+                            std::optional<std::uint64_t> ttl_seconds);
 
 bool has_expired(const StoredValue& value, std::int64_t now_ms);
 
@@ -35,6 +41,7 @@ struct BucketLimits {
   std::uint64_t ttl_seconds = 0;
   bool keeps_siblings = true;
   bool require_context = false;
+  std::string type{};  ///< Empty if the properties could not be read.
 };
 
 bool is_bucket_name(std::string_view name);

@@ -75,12 +75,28 @@ Result<StoredValue> stored_value(const Document& value) {
   return stored;
 }
 
-}  // namespace
-
-std::string export_line(const std::string& bucket, const Document& item, const Document& result) {
+Document line_with_key(const std::string& bucket, const Document& item) {
   Document line{{"bucket", bucket}};
   for (const char* const name : {"key", "key_base64"})
     if (item.contains(name)) line[name] = item.at(name);
+  return line;
+}
+
+}  // namespace
+
+std::string typed_export_line(const std::string& bucket, const std::string& type,
+                              const Document& item, const Document& result) {
+  Document line = line_with_key(bucket, item);
+  line["type"] = type;
+  if (item.contains("member")) line["member"] = item.at("member");
+  copy_value_fields(result, line);
+  line.erase("content_type");  // the type implies it
+  if (item.contains("member")) line.erase("value");
+  return line.dump();
+}
+
+std::string export_line(const std::string& bucket, const Document& item, const Document& result) {
+  Document line = line_with_key(bucket, item);
   if (!result.contains("values")) {
     copy_value_fields(result, line);
     return line.dump();

@@ -15,6 +15,12 @@ namespace ouro::cli {
 std::string export_line(const std::string& bucket, const nlohmann::ordered_json& item,
                         const nlohmann::ordered_json& result);
 
+/// The same for a bucket of `type` "document", "counter" or "set". For a set, `item` also has the
+/// field "member", and `result` is that of reading the member.
+std::string typed_export_line(const std::string& bucket, const std::string& type,
+                              const nlohmann::ordered_json& item,
+                              const nlohmann::ordered_json& result);
+
 /// The values of a batch result of status 200 or 300, newest first.
 Result<std::vector<StoredValue>> stored_values(const nlohmann::ordered_json& result);
 

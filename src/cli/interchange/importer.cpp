@@ -1,10 +1,14 @@
 #include "cli/interchange/importer.hpp"
 
+#include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace ouro::cli {
 namespace {
@@ -34,20 +38,35 @@ const BucketLimits& Importer::limits_of(const std::string& bucket) {
   limits.ttl_seconds = properties->value("ttl", limits.ttl_seconds);
   limits.keeps_siblings = properties->value("conflict", "siblings") == "siblings";
   limits.require_context = properties->value("require_context", false);
+  limits.type = properties->value("type", "value");
+  if (limits.type != "value") limits.keeps_siblings = false;
   return limits;
 }
 
 void Importer::reject(const Origin& origin, std::string_view reason) {
-  if (++rejected_ > rejections_shown_max) return;
+  rejected_ += std::max<std::uint64_t>(origin.members, 1);
+  failure_code_ = std::max<int>(failure_code_, failed);
+  if (++rejections_ > rejections_shown_max) return;
   say_error(escaped(fmt::format("line {}: key {} was rejected: {}", origin.line,
                                 quoted_excerpt(origin.key), reason)),
-            rejected_ == rejections_shown_max ? "further rejections are only counted" : "");
+            rejections_ == rejections_shown_max ? "further rejections are only counted" : "");
+}
+
+void Importer::count_stored(const Origin& origin) {
+  stored_ += std::max<std::uint64_t>(origin.members, 1);
+  stored_members_ += origin.members;
+}
+
+// The greatest code is kept: denied, then indeterminate, then unavailable, then failed.
+void Importer::note_failure(const client::Answer& answer) {
+  const int code = answer.status == 403 ? denied : exit_code_of(answer, true);
+  if (code >= unavailable) failure_code_ = std::max(failure_code_, code);
 }
 
 bool Importer::check_result(const Origin& origin, const Json& result) {
   const client::Answer answer = answer_of_result(result);
   if (answer.ok()) return true;
-  denied_ = denied_ || answer.status == 403;
+  note_failure(answer);
   reject(origin, fmt::format("{} ({} {})", answer.detail, answer.status, answer.code));
   return false;
 }
@@ -65,7 +84,9 @@ bool Importer::add(ImportRecord record) {
                " is not a name of 1 to 255 letters, digits, '.', '_' and '-'");
     return true;
   }
-  const BucketLimits limits = limits_of(record.bucket);
+  BucketLimits limits = limits_of(record.bucket);
+  if (!check_type(record, limits)) return false;
+  if (limits.type.empty()) limits.type = record.type;
   if (!limits.keeps_siblings && record.values.size() > 1) {
     record.values.resize(1);
     ++flattened_;
@@ -74,40 +95,154 @@ bool Importer::add(ImportRecord record) {
     reject({record.line, record.key}, *violation);
     return true;
   }
+  if (!limits.type.empty() && limits.type != "value") return add_typed(std::move(record), limits);
   if (record.values.size() > 1 || (dry_run_ && limits.require_context))
     return flush() && write_after_read(record, limits);
-  if (!dry_run_) return enqueue(record);
+  if (!dry_run_)
+    return enqueue(record.bucket,
+                   {{record.line, record.key},
+                    put_operation({record.bucket, record.key, "", "", unix_time_ms()},
+                                  record.values.front())});
   ++stored_;
   return true;
 }
 
-bool Importer::enqueue(const ImportRecord& record) {
-  std::string operation =
-      put_operation({record.bucket, record.key, "", "", unix_time_ms()}, record.values.front());
-  const bool fits = operations_.size() < client_batch_operations &&
-                    queued_bytes_ + operation.size() <= client_batch_bytes &&
-                    !queued_keys_.contains({record.bucket, record.key});
-  if (!fits && !flush()) return false;
-  queued_bytes_ += operation.size();
-  operations_.push_back(std::move(operation));
-  origins_.push_back({record.line, record.key});
-  queued_keys_.emplace(record.bucket, record.key);
+bool Importer::check_type(const ImportRecord& record, const BucketLimits& limits) {
+  if (record.type.empty() || record.type == limits.type || (dry_run_ && limits.type.empty()))
+    return true;
+  if (!flush()) return false;
+  if (limits.type.empty()) {
+    // Without the type, a counter's delete could hit a plain value.
+    const Result<client::Answer> answer = batches_.send({.target = "/v1/buckets/" + record.bucket});
+    const int code = answer && answer->ok() ? unavailable : tell_failure(answer, false);
+    failure_code_ = std::max(failure_code_, code);
+    say(fmt::format("the import stopped at line {}: cannot read the type of bucket \"{}\"",
+                    record.line, record.bucket));
+    return false;
+  }
+  say_error(
+      fmt::format("line {} has type {}, but bucket \"{}\" has type {}; the import stopped there",
+                  record.line, record.type, record.bucket, limits.type),
+      "choose another bucket with --bucket, or set the type while this one is empty: " +
+          set_type_command(record.bucket, record.type));
+  failure_code_ = std::max<int>(failure_code_, failed);
+  return false;
+}
+
+bool Importer::add_typed(ImportRecord record, const BucketLimits& limits) {
+  const Origin origin{record.line, record.key, limits.type == "set" ? 1U : 0U};
+  if (const std::optional<std::string> violation = type_violation(record, limits.type)) {
+    reject(origin, *violation);
+    return true;
+  }
+  const StoredValue& value = record.values.front();
+  const std::optional<std::int64_t> amount = counter_amount(value);
+  if (limits.type == "counter" && !amount) return flush() && restore(record, limits);
+  if (dry_run_) {
+    count_stored(origin);
+    return true;
+  }
+  if (limits.type == "set") return add_member(std::move(record));
+  const std::string bucket = record.bucket;
+  QueuedWrite write{origin, ""};
+  if (limits.type == "counter") {
+    // The key makes a retry count once. It is random, because the add of a repeated import must
+    // not be taken for a retry: its delete would then leave the counter absent.
+    const std::string once = sdk::new_idempotency_key();
+    write.operation = add_operation({bucket, record.key, "", once, unix_time_ms()}, *amount, value);
+    write.reset = delete_operation(bucket, record.key);
+  } else {
+    write.operation = put_operation({bucket, record.key, "", "", unix_time_ms()}, value);
+    if (!record.type.empty()) write.document = std::move(record);
+  }
+  return enqueue(bucket, std::move(write));
+}
+
+bool Importer::add_member(ImportRecord record) {
+  StoredValue& member = record.values.front();
+  const std::optional<std::uint64_t> ttl = ttl_to_write(member, unix_time_ms());
+  const bool continues = open_set_ && open_set_->bucket == record.bucket &&
+                         open_set_->origin.key == record.key && open_set_->ttl_seconds == ttl &&
+                         open_set_->group.has_room_for(member.bytes);
+  if (!continues) {
+    if (!close_set()) return false;
+    open_set_ = OpenSet{{record.line, record.key}, record.bucket, ttl};
+  }
+  open_set_->group.add(std::move(member.bytes));
+  ++open_set_->origin.members;
   return true;
 }
 
-bool Importer::flush() {
-  const std::optional<std::vector<Json>> results =
-      batches_.run(std::exchange(operations_, {}), true);
-  const std::vector<Origin> origins = std::exchange(origins_, {});
+bool Importer::close_set() {
+  if (!open_set_) return true;
+  const OpenSet set = *std::exchange(open_set_, std::nullopt);
+  return enqueue(set.bucket, {set.origin, patch_operation(set.bucket, set.origin.key,
+                                                          set.group.body("add"), set.ttl_seconds)});
+}
+
+bool Importer::enqueue(const std::string& bucket, QueuedWrite write) {
+  const Origin& origin = write.origin;
+  // A batch may be reordered, which only additions to a set tolerate.
+  const bool fits = queue_.size() < client_batch_operations &&
+                    queued_bytes_ + write.operation.size() <= client_batch_bytes &&
+                    queued_members_ + origin.members <= request_members_max &&
+                    (origin.members > 0 || !queued_keys_.contains({bucket, origin.key}));
+  if (!fits && !send_queue()) return false;
+  queued_bytes_ += write.operation.size();
+  queued_members_ += origin.members;
+  queued_keys_.emplace(bucket, origin.key);
+  queue_.push_back(std::move(write));
+  return true;
+}
+
+bool Importer::flush() { return close_set() && send_queue(); }
+
+// The deletes are a batch of their own, so that no retry can move one behind its add.
+bool Importer::reset_counters(std::vector<QueuedWrite>& writes) {
+  std::vector<std::string> deletes;
+  for (const QueuedWrite& write : writes)
+    if (!write.reset.empty()) deletes.push_back(write.reset);
+  const std::optional<std::vector<Json>> results = batches_.run(deletes, true);
+  if (!results) return false;
+  auto next = results->begin();
+  for (QueuedWrite& write : std::exchange(writes, {})) {
+    const Json* const result = write.reset.empty() ? nullptr : &*next++;
+    if (result == nullptr || result->value("status", 500U) == 404 ||
+        check_result(write.origin, *result))
+      writes.push_back(std::move(write));
+  }
+  return true;
+}
+
+bool Importer::send_queue() {
+  std::vector<QueuedWrite> writes = std::exchange(queue_, {});
   queued_keys_.clear();
   queued_bytes_ = 0;
-  if (!results) {
-    say(fmt::format("the import stopped at line {}", origins.front().line));
-    return false;
+  queued_members_ = 0;
+  if (writes.empty()) return true;
+  const std::uint64_t first_line = writes.front().origin.line;
+  std::optional<std::vector<Json>> results;
+  if (reset_counters(writes)) {
+    std::vector<std::string> operations;
+    operations.reserve(writes.size());
+    for (QueuedWrite& write : writes) operations.push_back(std::move(write.operation));
+    results = batches_.run(operations, true);
   }
-  for (std::size_t i = 0; i < origins.size(); ++i)
-    if (check_result(origins[i], (*results)[i])) ++stored_;
-  return true;
+  if (!results) say(fmt::format("the import stopped at line {}", first_line));
+  bool left_deleted = false;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    const QueuedWrite& write = writes[i];
+    if (results && write.document && (*results)[i].value("status", 500U) == 413) {
+      if (!restore(*write.document, limits_of(write.document->bucket))) return false;
+    } else if (results && check_result(write.origin, (*results)[i])) {
+      count_stored(write.origin);
+    } else {
+      left_deleted = left_deleted || !write.reset.empty();
+    }
+  }
+  if (left_deleted)
+    say("warning: counters may have been deleted but not set; run the import again");
+  return results.has_value();
 }
 
 // Writes with the same context replace what the read saw and become siblings of each other. They
@@ -153,15 +288,17 @@ unsigned Importer::restore_level() {
 
 // A dry run sends no records, which checks the permission and writes nothing.
 bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
-  const std::optional<client::Answer> answer = batches_.restore(
-      record.bucket, dry_run_ ? std::vector<std::string>(1)
-                              : restore_parts(record, limits, unix_time_ms(), restore_level()));
+  const std::optional<client::Answer> answer =
+      batches_.restore(record.bucket,
+                       dry_run_ ? std::vector<std::string>(1)
+                                : restore_parts(record, limits, unix_time_ms(), restore_level()),
+                       limits.type == "counter");
   if (!answer) return false;
   if (answer->ok()) {
     ++stored_;
     return true;
   }
-  denied_ = denied_ || answer->status == 403;
+  note_failure(*answer);
   reject({record.line, record.key},
          fmt::format(
              "{} failed: {} ({} {})",
@@ -169,14 +306,18 @@ bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
                  ? fmt::format(
                        "its {} siblings exceed the limits of client writes, and restoring them",
                        record.values.size())
-                 : "restoring its siblings",
+             : record.values.size() > 1
+                 ? "restoring its siblings"
+                 : "its value exceeds the limits of client writes, and restoring it",
              answer->detail, answer->status, answer->code));
   return true;
 }
 
 std::string Importer::summary() const {
-  std::string text = fmt::format("{} {} key{}", dry_run_ ? "would import" : "imported", stored_,
-                                 stored_ == 1 ? "" : "s");
+  const std::uint64_t keys = stored_ - stored_members_;
+  std::string text = dry_run_ ? "would import " : "imported ";
+  if (keys > 0 || stored_members_ == 0) text += with_noun(keys, "key");
+  if (stored_members_ > 0) text += (keys > 0 ? " and " : "") + with_noun(stored_members_, "member");
   if (expired_ > 0) text += fmt::format(", {} skipped as expired", expired_);
   if (leased_ > 0) text += fmt::format(", {} skipped as leased", leased_);
   if (rejected_ > 0) text += fmt::format(", {} rejected", rejected_);
@@ -190,8 +331,7 @@ std::string Importer::summary() const {
 
 int Importer::exit_code() const {
   if (batches_.exit_code() != done) return batches_.exit_code();
-  if (denied_) return denied;
-  return rejected_ == 0 ? done : failed;
+  return failure_code_;
 }
 
 }  // namespace ouro::cli

@@ -3,6 +3,7 @@
 
 #include "cli/interchange/batch_client.hpp"
 #include "cli/interchange/batch_operation.hpp"
+#include "cli/interchange/typed_operation.hpp"
 
 #include <map>
 #include <optional>
@@ -34,10 +35,39 @@ class Importer {
   struct Origin {
     std::uint64_t line = 0;
     std::string key;
+    std::uint64_t members = 0;  ///< The number of records, if they add members to one set.
+  };
+
+  /// A write of the next batch.
+  struct QueuedWrite {
+    Origin origin;
+    std::string operation;
+    std::string reset{};  ///< The delete that must precede a counter's add.
+    /// An exported document. Merges can take one over the limits, and then it must be restored.
+    std::optional<ImportRecord> document{};
+  };
+
+  /// Consecutive members of one set with the same TTL, which become one write.
+  struct OpenSet {
+    Origin origin;
+    std::string bucket;
+    std::optional<std::uint64_t> ttl_seconds;
+    MemberGroup group{};
   };
 
   const BucketLimits& limits_of(const std::string& bucket);
-  bool enqueue(const ImportRecord& record);
+  /// Returns whether the bucket has the record's type. If not, reports that the import ends.
+  bool check_type(const ImportRecord& record, const BucketLimits& limits);
+  bool add_typed(ImportRecord record, const BucketLimits& limits);
+  bool add_member(ImportRecord record);
+  bool close_set();
+  bool enqueue(const std::string& bucket, QueuedWrite write);
+  bool send_queue();
+  /// Deletes the counters among `writes`, and drops the writes whose delete failed.
+  bool reset_counters(std::vector<QueuedWrite>& writes);
+  void count_stored(const Origin& origin);
+  /// Raises the exit code to what a rejection with this response means.
+  void note_failure(const client::Answer& answer);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
   /// The cluster's feature level, or 0 if this user cannot restore now.
   unsigned restore_level();
@@ -52,13 +82,16 @@ class Importer {
   bool limits_unknown_ = false;
   std::optional<unsigned> restore_level_;
 
-  std::vector<std::string> operations_;
-  std::vector<Origin> origins_;
+  std::optional<OpenSet> open_set_;
+  std::vector<QueuedWrite> queue_;
   std::set<std::pair<std::string, std::string>> queued_keys_;
   std::size_t queued_bytes_ = 0;
+  std::uint64_t queued_members_ = 0;
 
   std::uint64_t stored_ = 0, rejected_ = 0, expired_ = 0, leased_ = 0, flattened_ = 0;
-  bool denied_ = false;
+  std::uint64_t stored_members_ = 0;  // part of stored_
+  std::uint64_t rejections_ = 0;      // one can cover many members
+  int failure_code_ = 0;
 };
 
 }  // namespace ouro::cli

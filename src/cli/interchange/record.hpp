@@ -34,6 +34,8 @@ struct ImportRecord {
   std::string key;
   std::vector<StoredValue> values;  ///< At least one. Siblings are ordered newest first.
   bool leased = false;              ///< The key was attached to a lease of a strong bucket.
+  /// "document", "counter" or "set"; empty if the record names none. A set's value is one member.
+  std::string type{};
 };
 
 enum class ImportFormat : std::uint8_t { detect, json, csv, consul, etcd };

@@ -64,6 +64,25 @@ Result<const InputField*> text_or_base64(const InputObject& object, const std::s
       fmt::format("missing field \"{0}\"; add it, or name another with --{0}-field", name));
 }
 
+/// The bucket type that the field "type" names. Other records may use that field for their own
+/// data.
+std::string named_bucket_type(const InputObject& object) {
+  const InputField* const field = object.find("type");
+  const bool names_one = field != nullptr && (field->text == "document" ||
+                                              field->text == "counter" || field->text == "set");
+  return names_one ? field->text : "";
+}
+
+Status read_member_field(const InputObject& object, StoredValue& value) {
+  const InputField* const field = given_field(object, "member");
+  if (field == nullptr)
+    return line_error(object.line, R"(missing field "member"; a set has one line per member)");
+  Result<std::string> member = scalar_text(object.line, *field);
+  if (!member) return member.error();
+  value.bytes = *std::move(member);
+  return {};
+}
+
 /// A string is stored as its characters, and any other value as its JSON text.
 void set_content(StoredValue& value, const InputField& field) {
   const bool is_document = field.kind == FieldKind::other;
@@ -174,6 +193,14 @@ Status read_encoded(const InputObject& object, std::string_view name, std::strin
   return {};
 }
 
+Status read_value_field(const InputObject& object, StoredValue& value) {
+  const Result<const InputField*> content = text_or_base64(object, "value");
+  if (!content) return content.error();
+  if ((*content)->name != "value") return read_encoded(object, "value_base64", value.bytes);
+  set_content(value, **content);
+  return {};
+}
+
 }  // namespace
 
 void RecordBuilder::warn_once(std::uint64_t line, const std::string& message) {
@@ -196,10 +223,13 @@ Result<ImportRecord> RecordBuilder::start_record(const InputObject& object) cons
   return record;
 }
 
-Status RecordBuilder::check_field_names(const InputObject& object) {
+Status RecordBuilder::check_field_names(const InputObject& object, std::string_view type) {
   for (const InputField& field : object.fields) {
     if (field.name.starts_with(meta_field_prefix)) continue;
-    if (std::ranges::find(record_field_names, field.name) == record_field_names.end())
+    const bool is_typed_field =
+        (field.name == "type" && !type.empty()) || (field.name == "member" && type == "set");
+    if (!is_typed_field &&
+        std::ranges::find(record_field_names, field.name) == record_field_names.end())
       warn_once(object.line, fmt::format("ignoring unknown {} {}", table_ ? "column" : "field",
                                          quoted_excerpt(field.name)));
     else if (object.find(field.name) != &field)
@@ -231,14 +261,11 @@ Result<std::int64_t> RecordBuilder::read_expires(std::uint64_t line, const Input
   return stamp->unix_ms;
 }
 
-Result<StoredValue> RecordBuilder::read_stored_value(const InputObject& object) {
+Result<StoredValue> RecordBuilder::read_stored_value(const InputObject& object, bool is_member) {
   StoredValue value;
-  const Result<const InputField*> content = text_or_base64(object, "value");
+  const Status content =
+      is_member ? read_member_field(object, value) : read_value_field(object, value);
   if (!content) return content.error();
-  if ((*content)->name == "value")
-    set_content(value, **content);
-  else if (const Status read = read_encoded(object, "value_base64", value.bytes); !read)
-    return read.error();
   if (const Status type = read_content_type(object, value); !type) return type.error();
   Result<std::string> meta = read_meta_fields(object);
   if (!meta) return meta.error();
@@ -323,10 +350,11 @@ Result<ImportRecord> RecordBuilder::build(InputObject object) {
   if (!key) return key.error();
   if (key->empty()) return field_error(object.line, **field, "is empty");
   record->key = *std::move(key);
-  Result<StoredValue> value = read_stored_value(object);
+  if (!table_) record->type = named_bucket_type(object);  // exports are never tables
+  Result<StoredValue> value = read_stored_value(object, record->type == "set");
   if (!value) return value.error();
   record->values.push_back(*std::move(value));
-  if (const Status names = check_field_names(object); !names) return names.error();
+  if (const Status names = check_field_names(object, record->type); !names) return names.error();
   if (const InputField* const siblings = given_field(object, "siblings"))
     if (const Status read = read_siblings(*siblings, *record); !read) return read.error();
   const InputField* const lease = given_field(object, "lease");

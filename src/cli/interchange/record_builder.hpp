@@ -33,10 +33,10 @@ class RecordBuilder {
  private:
   Result<ImportRecord> start_record(const InputObject& object) const;
   Result<ImportRecord> build_from_named_fields(InputObject object, ImportRecord record);
-  Result<StoredValue> read_stored_value(const InputObject& object);
+  Result<StoredValue> read_stored_value(const InputObject& object, bool is_member = false);
   Status read_siblings(const InputField& field, ImportRecord& record);
   Result<std::int64_t> read_expires(std::uint64_t line, const InputField& field);
-  Status check_field_names(const InputObject& object);
+  Status check_field_names(const InputObject& object, std::string_view type = {});
 
   const ImportOptions& options_;
   const bool table_;

@@ -1,0 +1,52 @@
+#include "cli/commands/member_pages.hpp"
+
+#include "cli/commands/type_hints.hpp"
+#include "cli/response_parser.hpp"
+#include "runtime/url.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+bool is_member_page(const Json& page) {
+  if (!page.is_object() || !page.contains("members") || !page.at("members").is_array())
+    return false;
+  return std::ranges::all_of(page.at("members"),
+                             [](const Json& member) { return member.is_string(); });
+}
+
+}  // namespace
+
+std::string with_query_parameter(std::string target, const char* name, const std::string& value) {
+  const char separator = target.find('?') == std::string::npos ? '?' : '&';
+  target.append(1, separator).append(name).append("=").append(percent_encode(value, false));
+  return target;
+}
+
+Result<client::Answer> for_each_member(client::Client& client, const Reach& reach,
+                                       const std::string& first_target,
+                                       const std::function<bool(const std::string&)>& each) {
+  for (std::string target = first_target;;) {
+    Result<client::Answer> answer = ask(client, reach, {"GET", target});
+    if (!answer) return answer;
+    // Other buckets respond with the key's value, which can look like a page.
+    const bool was_read = answer->status < 400 || answer->status == 404;
+    if (was_read && bucket_type_of(*answer) != "set") {
+      answer->status = 409;
+      answer->code = "wrong_type";
+      answer->detail = "only sets have members";
+    }
+    if (!answer->ok()) return answer;
+    const Json page = parse_response(answer->body);
+    if (!is_member_page(page))
+      return Error{ErrorCode::corruption, "cannot parse the members in the node's response"};
+    for (const Json& member : page.at("members"))
+      if (!each(member.get_ref<const std::string&>())) return answer;
+    if (!page.value("more", false)) return answer;
+    target = with_query_parameter(first_target, "cursor", page.value("cursor", ""));
+  }
+}
+
+}  // namespace ouro::cli

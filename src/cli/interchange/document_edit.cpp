@@ -1,0 +1,86 @@
+#include "cli/interchange/document_edit.hpp"
+
+#include "cli/interchange/record.hpp"
+#include "kv/types/json_value.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+Result<kv::JsonValue> parse_document_text(std::string_view text) {
+  Result<kv::JsonValue> value = kv::parse_json_value(text);
+  if (value && !value->is_object())
+    return Error{ErrorCode::invalid_argument, "a document must be a JSON object"};
+  return value;
+}
+
+// Here and below, the parser's limit on nesting bounds the recursion.
+void append_indented(std::string& out, const kv::JsonValue& value, std::size_t depth) {
+  if (value.members.empty()) return kv::append_json(out, value);
+  const char* separator = "{\n";
+  for (const kv::JsonMember& member : value.members) {
+    out.append(std::exchange(separator, ",\n")).append(2 * (depth + 1), ' ');
+    kv::append_json_string(out, member.name);
+    out += ": ";
+    append_indented(out, member.value, depth + 1);
+  }
+  out.append("\n").append(2 * depth, ' ').append("}");
+}
+
+const kv::JsonValue* field_named(const kv::JsonValue& object, const std::string& name) {
+  const auto found = std::ranges::lower_bound(object.members, name, {}, &kv::JsonMember::name);
+  return found != object.members.end() && found->name == name ? &found->value : nullptr;
+}
+
+/// `after` is an object. `before` may be any value: a patch replaces one that is no object.
+Result<kv::JsonValue> object_difference(const kv::JsonValue& before, const kv::JsonValue& after,
+                                        const std::string& path) {
+  const kv::JsonValue empty;
+  kv::JsonValue patch;
+  for (const kv::JsonMember& old_field : before.members)
+    if (field_named(after, old_field.name) == nullptr)
+      patch.members.push_back({old_field.name, {"null", {}}});
+  for (const auto& [name, value] : after.members) {
+    const kv::JsonValue* const old = field_named(before, name);
+    if (value.is_object()) {
+      Result<kv::JsonValue> inner =
+          object_difference(old != nullptr ? *old : empty, value, path + name + ".");
+      if (!inner) return inner;
+      if (old == nullptr || !old->is_object() || !inner->members.empty())
+        patch.members.push_back({name, *std::move(inner)});
+    } else if (old == nullptr || old->text != value.text) {
+      if (value.is_null())
+        return Error{ErrorCode::unsupported, "field " + quoted_excerpt(path + name) +
+                                                 " is null, which a patch cannot store"};
+      patch.members.push_back({name, value});
+    }
+  }
+  std::ranges::sort(patch.members, {}, &kv::JsonMember::name);
+  return patch;
+}
+
+}  // namespace
+
+Result<std::string> indented_document(std::string_view document) {
+  const Result<kv::JsonValue> value = parse_document_text(document);
+  if (!value) return value.error();
+  std::string text;
+  append_indented(text, *value, 0);
+  return text + '\n';
+}
+
+Result<std::string> merge_patch_between(std::string_view before, std::string_view after) {
+  const Result<kv::JsonValue> old_value = parse_document_text(before);
+  if (!old_value) return old_value.error();
+  const Result<kv::JsonValue> new_value = parse_document_text(after);
+  if (!new_value) return new_value.error();
+  const Result<kv::JsonValue> patch = object_difference(*old_value, *new_value, "");
+  if (!patch) return patch.error();
+  std::string text;
+  kv::append_json(text, *patch);
+  return text;
+}
+
+}  // namespace ouro::cli

@@ -14,6 +14,9 @@ info:
     A PUT or DELETE that sends the `Ouro-Context` of an earlier response replaces exactly the values that the response
     showed. Concurrent writes are kept as siblings. An arc is a partition of the ring.
 
+    A bucket whose `type` is document, counter or set merges concurrent writes by itself. It returns no siblings and no
+    contexts, and rejects `Ouro-Context` with 400 unsupported_field. An operation that a type lacks fails with 409 wrong_type.
+
     In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
     Repr-Digest. A header that would change the meaning of a request, such as If-Match, is rejected with 400 by operations
     that cannot obey it. Administrative operations ignore Idempotency-Key, except for a POST to /v1/auth, /v1/backup or /v1/shards.
@@ -42,6 +45,7 @@ x-shared:
     X-Request-Id: { required: true, schema: { type: string } }
     ETag: { schema: { type: string, pattern: '^(W/)?"[0-9a-f]+"$' } }
     Ouro-Context: { schema: { type: string } }
+    Ouro-Type: &type { schema: { enum: [document, counter, set] }, description: "The bucket's type, unless that is value." }
     Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
@@ -56,11 +60,19 @@ paths:
       operationId: get_value
       tags: [values]
       summary: Read a value
+      description: |
+        A document is application/json, with its names sorted and its numbers as they were written. A counter is a decimal
+        number in text/plain, and may exceed 64 bits. A set is a page of its members in byte order,
+        `{"members":["a"],"more":false,"cursor":""}`, whose ETag is that of the page. An empty set does not exist.
       parameters: &read
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/pr" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/timeout" }
+        - { name: member, in: query, schema: { type: string }, description: 'Sets: returns {"member":"a"}, with Ouro-Expires if it expires, or 404. Excludes limit and cursor.' }
+        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Sets: the most members of a page, from 1 to 10000; default 1000." }
+        - { name: cursor, in: query, schema: { type: string }, description: "Sets: the cursor of the previous page. A page can be short, or empty, while more is true." }
+        - { $ref: "#/components/parameters/expected_type" }
         - { name: Accept, in: header, schema: { type: string }, description: "The format of siblings: application/json (default) or multipart/mixed." }
         - { name: If-None-Match, in: header, schema: { type: string } }
         - { name: If-Modified-Since, in: header, schema: { type: string } }
@@ -77,6 +89,7 @@ paths:
         "304": { description: Not modified., headers: *answer }
         "404": { $ref: "#/components/responses/NoValue" }
         "409": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "416": { $ref: "#/components/responses/Problem" }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -91,8 +104,12 @@ paths:
       operationId: put_value
       tags: [values]
       summary: Write a value
-      description: Without Ouro-Context, the write replaces the values that a majority acknowledged before it began.
+      description: >-
+        Without Ouro-Context, the write replaces the values that a majority acknowledged before it began. In a document bucket the body must be
+        a JSON object (400 bad_body) within the limits of PATCH, whatever its Content-Type; it replaces all fields, and Prefer is ignored.
+        Counters and sets have no PUT (409 wrong_type).
       parameters:
+        - { $ref: "#/components/parameters/expected_type" }
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
         - { $ref: "#/components/parameters/durability" }
@@ -115,14 +132,58 @@ paths:
         "200": { $ref: "#/components/responses/Value" }
         "201": { description: The key did not exist., headers: *answer, content: { "*/*": {} } }
         "204": { description: An existing value was replaced., headers: *answer }
+        "409": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patch_value
+      tags: [values]
+      summary: Change fields of a document or members of a set
+      description: |
+        The bucket's type decides how the body is read; its Content-Type is ignored. A patch of an absent key creates it.
+
+        For a document, the body is a JSON merge patch (RFC 7396), which is applied atomically. Concurrent patches of different fields
+        both survive. A document has at most 1,024 entries, 16 levels and 1 MiB.
+
+        For a set, the body lists at most 1,000 members to add and to remove, and is atomic for each member only. The key and a member
+        together have at most 4 KiB. A concurrent add wins over a removal. Removing members needs the verb delete besides write.
+      parameters:
+        - { $ref: "#/components/parameters/w" }
+        - { $ref: "#/components/parameters/pw" }
+        - { $ref: "#/components/parameters/durability" }
+        - { $ref: "#/components/parameters/sloppy" }
+        - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/timeout" }
+        - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/expected_type" }
+        - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until expiry; 0 means never. It applies to a document only if the patch creates it. In a set it applies to each added member; with keep, a member that exists keeps its expiry." }
+      requestBody:
+        required: true
+        content:
+          application/merge-patch+json:
+            schema: { type: object, additionalProperties: true }
+            example: { name: Ann, address: { city: Oslo }, phone: null }
+          application/json:
+            schema: { $ref: "#/components/schemas/SetPatch" }
+            example: { add: [tea], remove: [milk] }
+      responses:
+        "204": { description: Applied., headers: *answer }
+        "400": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     delete:
       operationId: delete_value
       tags: [values]
       summary: Delete a key
-      description: A retry with the same Idempotency-Key within an hour returns 204 and does not delete newer values.
+      description: >-
+        A retry with the same Idempotency-Key within an hour returns 204 and does not delete newer values. A set is the exception: its members
+        are removed page by page, a timeout is indeterminate, and a retry also removes members that were added since.
       parameters:
+        - { $ref: "#/components/parameters/expected_type" }
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
         - { $ref: "#/components/parameters/durability" }
@@ -141,12 +202,24 @@ paths:
         5XX: { $ref: "#/components/responses/Problem" }
     post:
       operationId: add_to_number
-      tags: [strong]
-      summary: Add to a number atomically
-      description: The value is a decimal 64-bit signed integer, and an absent key counts as 0. Otherwise 409 not_a_number or overflow.
+      tags: [strong, values]
+      summary: Add to a counter, or atomically to a number in a strong bucket
+      description: |
+        An absent key counts as 0, and a sum beyond a 64-bit signed integer fails with 409 overflow. Needs the verbs read and write.
+
+        In a counter bucket the response is the coordinator's sum. It is not atomic: two clients can get the same sum, so it is no
+        source of IDs. Quorum parameters apply to counters only, and conditions to strong buckets only.
+
+        In a strong bucket the value must be a decimal number (409 not_a_number). Other value buckets give 400 cas_needs_strong.
       parameters:
         - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+$" }, example: "-3" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until the key expires, if this request creates it; 0 means never. A key that exists always keeps its expiry." }
+        - { $ref: "#/components/parameters/w" }
+        - { $ref: "#/components/parameters/pw" }
+        - { $ref: "#/components/parameters/durability" }
+        - { $ref: "#/components/parameters/sloppy" }
+        - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/expected_type" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
         - { $ref: "#/components/parameters/if_fence" }
@@ -154,6 +227,8 @@ paths:
         - { $ref: "#/components/parameters/if_none_match" }
       responses:
         "200": { description: The sum., headers: *answer, content: { text/plain: { schema: { type: string, pattern: "^-?[0-9]+$" }, example: "7" } } }
+        "409": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -163,7 +238,7 @@ paths:
       operationId: list_keys
       tags: [scans]
       summary: Scan keys, optionally with their values
-      description: A prefix that includes the bucket's placement delimiter queries one partition; any other scan queries the whole cluster.
+      description: A prefix that includes the bucket's placement delimiter queries one partition; any other scan queries the whole cluster. Documents and counters are listed with their rendered values, and a set by its name only.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: start, in: query, schema: { type: string }, description: The inclusive lower bound. }
@@ -181,6 +256,7 @@ paths:
       responses:
         "200":
           description: A page of keys. With application/x-ndjson, one item per line to the end of the range. If a limit ends the stream earlier, the last line has "more" and the cursor. If a later page fails, the last line has "problem" (code, detail, retryable, cursor), and the body is cut off.
+          headers: { Ouro-Type: *type }
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Listing" }
@@ -192,7 +268,7 @@ paths:
       operationId: create_value
       tags: [values]
       summary: Write a value under a generated key
-      description: The key is a version 7 UUID or, with an Idempotency-Key, a version 8 UUID derived from it.
+      description: The key is a version 7 UUID or, with an Idempotency-Key, a version 8 UUID derived from it. Counter and set buckets give 409 wrong_type.
       parameters:
         - { $ref: "#/components/parameters/w" }
         - { $ref: "#/components/parameters/pw" }
@@ -220,7 +296,7 @@ paths:
       summary: Execute many operations, each with its own result
       description: >-
         A batch is not atomic. Once the results total 16 MiB, the remaining gets are not executed and return status 503 with
-        code batch_full. Request those keys again.
+        code batch_full. Request those keys again. Operations on the same key run in request order.
       parameters:
         - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
       requestBody:
@@ -249,6 +325,7 @@ paths:
         The events are put, delete, cursor, resync, end and error. The data of put and delete is a WatchEvent. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
         A strong bucket delivers every change exactly once, without a context, in order per shard.
+        Events of a typed bucket have no context, and a set has one event per member.
         If the node cannot learn of changes for 8 seconds, a long poll gets 503 quorum_not_met, and a stream ends with a cursor and an error event
         whose data is that problem; resume on another node. Past the node's limit on watches and long polls, the response is 503 overloaded.
       parameters:
@@ -479,7 +556,7 @@ paths:
       description: >-
         Omitted properties take the default values. If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
-        placement can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
+        placement and type can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
         A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change, and watch can be turned on.
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
@@ -690,6 +767,7 @@ paths:
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
         - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
+        - { name: restore, in: query, schema: { type: integer }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
         "200":
@@ -719,6 +797,7 @@ paths:
       operationId: get_place
       tags: [ring]
       summary: Locate the replicas of a key
+      description: The members of a set are all stored with its key.
       responses:
         "200": { description: The key's placement., content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -826,6 +905,9 @@ paths:
         "hints" lists up to 100 hints for each target; "hints_complete" is false if there are more.
         "last_repair" is when a read repair, a hint or anti-entropy last changed this copy, or null if that has not happened since "repairs_known_since".
         "live" includes expired values that have not been dropped yet. With last-writer-wins, "lost" in "answer" lists the etags of losing values that are still stored.
+        In a typed bucket the report has "type". For a document or a counter, each replica lists its "entries", and "live" has its rendered value.
+      parameters:
+        - { name: member, in: query, schema: { type: string }, description: "Sets: the member to examine." }
       responses: *open
 
   /v1/overview:
@@ -1209,12 +1291,13 @@ components:
     if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now. The short form NAME:TOKEN is split at its last colon." }
     if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
+    expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "A typed bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
 
   responses:
     Problem:
       description: An error.
-      headers: { X-Request-Id: { required: true, schema: { type: string } }, traceresponse: *trace }
+      headers: { X-Request-Id: { required: true, schema: { type: string } }, traceresponse: *trace, Ouro-Type: *type }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem" }
@@ -1403,28 +1486,36 @@ components:
         items:
           type: array
           items:
-            type: object
-            required: [etag]
-            properties:
-              key: { type: string }
-              key_base64: { type: string }
-              etag: { type: string }
-              size: { $ref: "#/components/schemas/Count" }
-              content_type: { type: string }
-              last_modified: { $ref: "#/components/schemas/Time" }
-              expires: { $ref: "#/components/schemas/Time" }
-              siblings: { type: integer, minimum: 2 }
-              content_type_base64: { type: string }
-              meta: { type: object, additionalProperties: { type: string } }
-              meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
-              lease: { $ref: "#/components/schemas/Hex16" }
-              value: { type: string }
-              value_base64: { type: string }
+            anyOf:
+              - type: object
+                required: [etag]
+                properties:
+                  key: { type: string }
+                  key_base64: { type: string }
+                  etag: { type: string }
+                  size: { $ref: "#/components/schemas/Count" }
+                  content_type: { type: string }
+                  last_modified: { $ref: "#/components/schemas/Time" }
+                  expires: { $ref: "#/components/schemas/Time" }
+                  siblings: { type: integer, minimum: 2 }
+                  content_type_base64: { type: string }
+                  meta: { type: object, additionalProperties: { type: string } }
+                  meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
+                  lease: { $ref: "#/components/schemas/Hex16" }
+                  value: { type: string }
+                  value_base64: { type: string }
+              - { type: object, description: The name of a set., properties: { key: { type: string }, key_base64: { type: string } } }
         more: { type: boolean }
         cursor: { type: string }
         scan: { enum: [partition, cluster] }
         order: { enum: [key, token] }
         since: { type: string, description: "Snapshot lists of watched buckets: the watch cursor of the snapshot." }
+    SetPatch:
+      type: object
+      description: A member must not be in both lists.
+      properties:
+        add: { type: array, items: { type: string } }
+        remove: { type: array, items: { type: string } }
     WatchEvent:
       type: object
       required: [event]
@@ -1432,6 +1523,7 @@ components:
         event: { enum: [put, delete], description: "In a stream, this is the name of the event instead of a field of its data." }
         key: { type: string }
         key_base64: { type: string }
+        member: { type: string, description: "In a set bucket, the member that was added or removed." }
         siblings: { type: integer }
         context: { type: string }
         <<: &version
@@ -1566,7 +1658,7 @@ components:
             required: [op, bucket]
             additionalProperties: { type: [string, number, boolean], description: "Any query parameter of the single request, such as r." }
             properties:
-              op: { enum: [put, get, delete] }
+              op: { enum: [put, get, delete, patch, add], description: "The value of a patch is the body of PATCH as a string. The result of an add has the sum as its value." }
               bucket: { type: string }
               key: { type: string }
               key_base64: { type: string }
@@ -1577,6 +1669,7 @@ components:
               meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
               ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
+              by: { type: [integer, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
               idempotency_key: { type: string }
               meta: { type: object, additionalProperties: { type: string } }
     BatchResults:
@@ -1593,6 +1686,7 @@ components:
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
         conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
+        type: { enum: [value, document, counter, set], description: "What the keys hold. All but value need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty." }
         shards: { enum: [1, 2, 4, 8, 16, 32, 64], description: "The Raft groups of a strong bucket; default 1. Absent for other buckets." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }

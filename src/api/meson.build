@@ -55,6 +55,9 @@ api_units = {
     'data/scan_json.cpp',
     'data/scan_request.cpp',
     'data/scan_routes.cpp',
+    'data/set_json.cpp',
+    'data/typed_operation.cpp',
+    'data/typed_routes.cpp',
     'data/value_response.cpp',
     'data/watch_json.cpp',
     'data/watch_routes.cpp',
@@ -93,6 +96,7 @@ api_units = {
     'backup/backup_routes.cpp',
     'backup/ordinary_records.cpp',
     'backup/strong_records.cpp',
+    'backup/typed_records.cpp',
   ) + [openapi, webui_source],
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',

@@ -14,9 +14,11 @@ constexpr HttpMethod get = HttpMethod::get;
 constexpr HttpMethod put = HttpMethod::put;
 constexpr HttpMethod post = HttpMethod::post;
 constexpr HttpMethod del = HttpMethod::del;
+constexpr HttpMethod patch = HttpMethod::patch;
 
-constexpr std::string_view reading = "r pr consistency timeout";
+constexpr std::string_view reading = "r pr consistency timeout member limit cursor";
 constexpr std::string_view writing = "w pw durability sloppy consistency timeout";
+constexpr std::string_view adding = "add w pw durability sloppy consistency timeout";
 constexpr std::string_view listing =
     "prefix start end limit cursor values reverse order partial r consistency timeout snapshot";
 
@@ -45,7 +47,7 @@ constexpr std::array table{
           kv::value_size_max, value_headers},
     Route{del, "/v1/kv/{bucket}/{key}", allow::key(Verb::remove), delete_value, writing, 0,
           delete_headers},
-    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), add_to_number, "add timeout", 0,
+    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), increment_value, adding, 0,
           add_headers, "add"},
 
     Route{get, "/v1/kv/{bucket}", allow::checked_by_handler(Verb::list), list_keys, listing},
@@ -53,6 +55,8 @@ constexpr std::array table{
           kv::value_size_max, value_headers},
     Route{post, "/v1/batch", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
           run_batch, "", batch_body_max, batch_headers},
+    Route{patch, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), patch_value, writing,
+          kv::value_size_max, value_headers},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
           "prefix since feed timeout values"},
 
@@ -91,7 +95,7 @@ constexpr std::array table{
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
           "generation first last limit cursor leased"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
-          "generation repeated append remove", restore_body_max},
+          "generation repeated append remove restore", restore_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
     Route{put, "/v1/backup/last", backup_users, put_last_backup, "", operator_body_max},
     Route{del, "/v1/backup/last", backup_users, delete_last_backup},
@@ -116,7 +120,7 @@ constexpr std::array table{
     Route{post, "/v1/anti-entropy/pause", operators, pause_anti_entropy, "", operator_body_max},
     Route{post, "/v1/anti-entropy/resume", operators, resume_anti_entropy, "", operator_body_max},
     Route{post, "/v1/anti-entropy/run", operators, run_anti_entropy, "", operator_body_max},
-    Route{get, "/v1/debug/key/{bucket}/{key}", allow::key(Verb::read), get_key_report},
+    Route{get, "/v1/debug/key/{bucket}/{key}", allow::key(Verb::read), get_key_report, "member"},
 
     Route{get, "/v1/auth/whoami", allow::signed_in, get_whoami},
     Route{get, "/v1/auth/can", allow::signed_in, get_access_decision, "user verb bucket key"},

@@ -62,9 +62,10 @@ struct RecordBatch {
   std::string bucket{};
   std::uint64_t generation = 0;
   std::string_view records{};
-  bool repeated = false;  ///< Some of the keys may have been written already.
-  bool append = false;    ///< The values become siblings of those that their keys have.
-  bool remove = false;    ///< The keys are deleted. Needs feature level 3.
+  bool repeated = false;         ///< Some of the keys may have been written already.
+  bool append = false;           ///< The values become siblings of those that their keys have.
+  bool remove = false;           ///< The keys are deleted. Needs feature level 3.
+  std::uint64_t restore_id = 0;  ///< RestoreJournal::restore_id in a bucket of counters, or 0.
 };
 
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).

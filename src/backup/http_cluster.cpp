@@ -146,10 +146,11 @@ class HttpCluster final : public Cluster {
   }
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {
-    const std::string target =
+    std::string target =
         fmt::format("{}?generation={}{}{}{}", bucket_path("records", batch.bucket),
                     batch.generation, batch.repeated ? "&repeated=1" : "",
                     batch.append ? "&append=1" : "", batch.remove ? "&remove=1" : "");
+    if (batch.restore_id != 0) target += fmt::format("&restore={}", batch.restore_id);
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),
         [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });

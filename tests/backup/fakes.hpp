@@ -213,6 +213,7 @@ struct MemoryCluster final : Cluster {
         return Error{ErrorCode::busy, "quorum not met: nothing was done; try again"};
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
         return Error{ErrorCode::io, "value_too_large"};
+      if (!batch.remove) restore_ids[batch.bucket].insert(batch.restore_id);
       for (RecordIterator each(batch.records); each.next(); ++keys_written) {
         to.leased.erase(hash64(each.record().key));
         if (batch.remove) {
@@ -244,6 +245,7 @@ struct MemoryCluster final : Cluster {
   Caller user{"", true};
   std::map<std::string, Bucket> buckets;
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.
+  std::map<std::string, std::set<std::uint64_t>> restore_ids;  ///< Of each bucket's writes.
   std::uint64_t era = 0;
   std::string access = "{}";
   std::vector<std::string> down;

@@ -10,4 +10,5 @@ suites += {'backup': [
     'retention_test.cpp',
     's3_test.cpp',
     'safe_restore_test.cpp',
+    'typed_buckets_test.cpp',
   ), [backup]]}

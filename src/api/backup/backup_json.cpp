@@ -42,6 +42,8 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
       {"name", name}, {"configured", properties.at("configured")}, {"generation", generation}};
   for (const char* const read_only : {"name", "configured", "change", "warnings"})
     properties.erase(read_only);
+  // Release 0.2.0 rejects the property, and must be able to restore untyped buckets.
+  if (cluster::bucket(state, name).type == cluster::BucketType::value) properties.erase("type");
   document["properties"] = std::move(properties);
   if (contents.empty) document["empty"] = *contents.empty;
   if (contents.bytes) document["bytes"] = *contents.bytes;

@@ -8,6 +8,7 @@
 #include "base/text.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -31,6 +32,7 @@ struct BackupQuery {
   bool remove = false;
   bool empty = false;
   bool leased = false;
+  std::uint64_t restore_id = 0;
 };
 
 /// The router has rejected the parameters that a route does not take.
@@ -62,6 +64,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "leased") query.leased = number == 1;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
+    if (name == "restore") query.restore_id = number;
   }
   return query;
 }
@@ -103,7 +106,12 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
   RecordIterator each(batch.body.view());
   while (each.next()) {
     BackupRecord record = each.record();
-    if (!keys.insert(record.key).second || record.key.size() > kv::key_size_max ||
+    if (batch.type != cluster::BucketType::value)
+      if (auto problem = problem_with_typed_record(batch, record)) return *std::move(problem);
+    // The limit of a member key applies before escaping.
+    const bool too_long =
+        batch.type != cluster::BucketType::set && record.key.size() > kv::key_size_max;
+    if (!keys.insert(record.key).second || too_long ||
         !std::ranges::all_of(record.values, is_storable))
       return Problem(400, "bad_body",
                      "a record repeats a key, or exceeds the limits of keys and values");
@@ -120,6 +128,20 @@ Checked<std::size_t> read_restore_body(RestoreBatch& batch) {
   if (!each.status())
     return Problem(400, "bad_body", "the body is not a sequence of backup records");
   return keys.size() - batch.records.size();
+}
+
+/// A set is audited by its name, once for consecutive members.
+void audit_restored_keys(const Call& call, const RestoreBatch& batch) {
+  const Verb verb = batch.remove ? Verb::remove : Verb::write;
+  if (batch.type != cluster::BucketType::set) {
+    for (const BackupRecord& record : batch.records) audit_key(call, verb, record.key);
+    return;
+  }
+  std::string previous;
+  for (const BackupRecord& record : batch.records) {
+    const std::string set = kv::split_member_key(record.key)->set;
+    if (std::exchange(previous, set) != set) audit_key(call, verb, set);
+  }
 }
 
 Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket, Instant deadline) {
@@ -234,13 +256,16 @@ Task<HttpResponse> post_backup_records(Call call) {
   RestoreBatch batch{
       call.name.bucket,  std::move(call.request.body), {},           query->repeated, query->append,
       with.clock.wall(), query->range.deadline,        query->remove};
-  const Checked<std::size_t> expired = read_restore_body(batch);
-  if (!expired) co_return problem_response(expired.error(), call.asked);
+  // The body is judged by the bucket's type, which a node that is behind does not know yet.
   std::optional<Problem> problem = problem_with_transfer(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
-  for (const BackupRecord& record : batch.records)
-    audit_key(call, batch.remove ? Verb::remove : Verb::write, record.key);
-  const auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
+  batch.type = with.metadata.view()->bucket(batch.bucket).type;
+  batch.restore_id = query->restore_id;
+  const Checked<std::size_t> expired = read_restore_body(batch);
+  if (!expired) co_return problem_response(expired.error(), call.asked);
+  audit_restored_keys(call, batch);
+  auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
+  if (batch.type != cluster::BucketType::value) restore = restore_typed;
   problem = co_await restore(call, batch);
   if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);
   if (!problem)

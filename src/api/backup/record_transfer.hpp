@@ -1,4 +1,4 @@
-// What the backup routes do with the records of ordinary and of strong buckets.
+// What the backup routes do with the records of ordinary, typed and strong buckets.
 #pragma once
 
 #include "api/http/route.hpp"
@@ -22,6 +22,8 @@ struct RestoreBatch {
   WallTime now = 0;
   Instant deadline{};
   bool remove = false;  ///< The keys are deleted, and the values are ignored.
+  cluster::BucketType type = cluster::BucketType::value;
+  std::uint64_t restore_id = 0;  ///< The same in all attempts of one restore. 0: none.
 
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),
@@ -37,6 +39,13 @@ struct RestoreBatch {
 // After a problem some of the keys may be written; the request can be repeated with `repeated`.
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch);
 Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch);
+/// Every record must have passed problem_with_typed_record().
+Task<std::optional<Problem>> restore_typed(const Call& call, const RestoreBatch& batch);
+
+/// Why the record cannot belong to a bucket of the batch's type, which is not `value`. The text of
+/// documents and counters is checked when they are written.
+std::optional<Problem> problem_with_typed_record(const RestoreBatch& batch,
+                                                 const BackupRecord& record);
 
 Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request);
 /// A page of one cut of a strong bucket. Keys that are attached to leases are left out unless

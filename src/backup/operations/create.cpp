@@ -1,5 +1,6 @@
 #include "backup/operations/create.hpp"
 
+#include "backup/operations/bucket_types.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/journals.hpp"
@@ -414,6 +415,9 @@ class BackupRun {
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
     manifest.era = info->era;
+    // The feature level rose during the backup. Version 2 keeps release 0.2.0 from restoring it.
+    if (summary_.founding == 0 && has_typed_bucket(manifest.buckets))
+      manifest.summary.founding = info->founding;
     const std::string object = seal_manifest(manifest, repository_.active_key(), environment_);
     const Result<Manifest> readable =
         open_manifest(*check_object(object, ObjectKind::manifest), repository_.active_key());

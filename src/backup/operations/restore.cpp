@@ -1,5 +1,6 @@
 #include "backup/operations/restore.hpp"
 
+#include "backup/operations/bucket_types.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
@@ -30,13 +31,6 @@ struct ChunkTask {
 Error cannot_restore(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
   return {error.code, "cannot restore bucket " + bucket + ": " + error.message};
-}
-
-std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states) {
-  std::vector<std::uint64_t> numbers;
-  numbers.reserve(states.size());
-  for (const BucketState& state : states) numbers.push_back(state.info.generation);
-  return numbers;
 }
 
 class RestoreRun {
@@ -92,7 +86,8 @@ class RestoreRun {
   }
 
   RestoreTarget keys_of(const BucketState& state) {
-    return {cluster_, repository_, state.info, options_.prefix, info_.feature_level >= 3};
+    return {cluster_, repository_, state.info, stored_prefix(state.info, options_),
+            info_.feature_level >= 3};
   }
 
   /// Whether a restore by prefix leaves the bucket itself as it is.
@@ -214,8 +209,8 @@ class RestoreRun {
     // A clock that is before the backup's date is the wrong one.
     const bool ahead = is_suspiciously_ahead(info_, now) && manifest_.summary.started <= now;
     if (!ahead && (options_.prefix.empty() || report_.resumed)) return {};
-    Result<SelectionSurvey> found = survey_selection(repository_, manifest_, options_.prefix,
-                                                     ahead ? now : info_.time, options_.workers);
+    Result<SelectionSurvey> found =
+        survey_selection(repository_, manifest_, options_, ahead ? now : info_.time);
     if (!found) return found.error();
     survey_ = *std::move(found);
     if (ahead && survey_->next_expiry <= info_.time) return time_is_ahead(info_, now);
@@ -229,6 +224,8 @@ class RestoreRun {
     std::vector<std::string> occupied;
     for (std::size_t i = 0; i < states.size(); ++i) {
       const BucketState& state = states[i];
+      const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_);
+      if (!typed) return typed.error();
       Result<bool> has_keys = !state.empty;
       if (is_kept(state)) {
         const Status fits = check_merge(manifest_.buckets[i].info, state, info_);
@@ -273,6 +270,9 @@ class RestoreRun {
     const Result<std::vector<std::string>> occupied = occupied_buckets(*states);
     if (!occupied) return occupied.error();
     journal_.into_empty = occupied->empty();
+    // A new id, because deleted counters keep the idempotency records of earlier restores.
+    if (std::ranges::any_of(manifest_.buckets, holds_counters))
+      journal_.restore_id = environment_.next() | 1;
     Status status = check_replacement(*occupied);
     // These can be refused, so they come before anything is deleted.
     if (status) status = check_writes(*states);
@@ -385,7 +385,8 @@ class RestoreRun {
   }
 
   Status load_chunk(ChunkTask& task, bool repeated, const std::atomic<bool>& cancelled) {
-    const std::string& bucket = manifest_.buckets[task.bucket].info.name;
+    const BucketBackup& source = manifest_.buckets[task.bucket];
+    const std::string& bucket = source.info.name;
     Result<Repository::ChainContent> chain = repository_.read_chain(*task.chunk, key_);
     if (!chain && !is_damage(chain.error())) return chain.error();
     if (!chain) {
@@ -393,17 +394,20 @@ class RestoreRun {
       report_.problems.push_back("bucket " + bucket + ": " + chain.error().message);
       return {};
     }
-    const Result<std::string> records = select_records(std::move(chain->records), options_.prefix);
+    const Result<std::string> records =
+        select_records(std::move(chain->records), stored_prefix(source.info, options_));
     if (!records) return cannot_restore(bucket, records.error());
     const Result<std::vector<std::string_view>> batches = split_batches(*records);
     if (!batches) return cannot_restore(bucket, batches.error());
     std::uint64_t keys = 0, expired = 0;
     for (RecordIterator each(*records); each.next();) ++keys;
+    RecordBatch batch{bucket, journal_.generations[task.bucket], {}, repeated};
+    if (holds_counters(source)) batch.restore_id = journal_.restore_id;
     for (const std::string_view part : *batches) {
       if (cancelled) return interruption();
+      batch.records = part;
       const Result<std::uint64_t> left_out =
-          write_with_retries(cluster_, environment_, info_,
-                             {bucket, journal_.generations[task.bucket], part, repeated});
+          write_with_retries(cluster_, environment_, info_, batch);
       if (!left_out) return cannot_restore(bucket, left_out.error());
       expired += *left_out;
     }

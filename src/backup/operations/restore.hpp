@@ -21,6 +21,9 @@ struct RestoreOptions {
   std::function<bool(const std::vector<std::string>&)> may_replace{};
   /// Only the keys that begin with this. A bucket that exists keeps its other keys and properties.
   std::string prefix{};
+  /// `prefix` as the keys of members begin with it (kv::append_escaped()), so that it matches the
+  /// names of sets only. Required with a prefix if a bucket of sets is selected.
+  std::string escaped_prefix{};
 };
 
 struct RestoreReport {
@@ -36,7 +39,7 @@ struct RestoreReport {
 /// Continues an interrupted restore of the same selection into the same cluster, if the buckets
 /// hold exactly what it wrote. One that replaced keys needs the permission again. Errors that leave
 /// the cluster unchanged: exists for non-empty buckets that may not be replaced; corruption if a
-/// backup that would replace some is damaged.
+/// backup that would replace some is damaged; those of check_bucket_type().
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options);
 

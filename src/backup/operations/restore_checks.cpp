@@ -1,5 +1,6 @@
 #include "backup/operations/restore_checks.hpp"
 
+#include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_plan.hpp"
 
@@ -33,7 +34,7 @@ void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupReco
 }  // namespace
 
 Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
-                                         std::string_view prefix, WallTime now, unsigned workers) {
+                                         const RestoreOptions& options, WallTime now) {
   const Result<const MasterKey*> key = repository.key_of(manifest.summary);
   if (!key) return key.error();
   std::vector<std::pair<std::size_t, const Chunk*>> chunks;
@@ -43,11 +44,13 @@ Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest&
   SelectionSurvey survey{0, std::vector<std::size_t>(manifest.buckets.size())};
   std::mutex mutex;
   const Status read =
-      run_parallel(chunks.size(), workers, [&](std::size_t i, const auto&) -> Status {
+      run_parallel(chunks.size(), options.workers, [&](std::size_t i, const auto&) -> Status {
         if (repository.environment().interrupted()) return interruption();
         const auto chain = repository.read_chain(*chunks[i].second, *key);
         if (!chain && !is_damage(chain.error())) return chain.error();
         RecordIterator each(chain ? std::string_view(chain->records) : std::string_view());
+        const std::string_view prefix =
+            stored_prefix(manifest.buckets[chunks[i].first].info, options);
         const std::lock_guard lock(mutex);
         while (each.next())
           if (each.record().key.starts_with(prefix))

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "backup/cluster.hpp"
+#include "backup/operations/restore.hpp"
 #include "backup/operations/restore_access.hpp"
 #include "backup/repository.hpp"
 
@@ -9,7 +10,6 @@
 #include <cstdint>
 #include <limits>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace ouro::backup {
@@ -24,7 +24,7 @@ struct SelectionSurvey {
 
 /// Reads all chunks of `manifest`. `next_expiry` is the first after `now`.
 Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
-                                         std::string_view prefix, WallTime now, unsigned workers);
+                                         const RestoreOptions& options, WallTime now);
 
 /// The users and roles of `manifest` that the caller may import. Errors: unsupported, denied.
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,

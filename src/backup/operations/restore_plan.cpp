@@ -147,6 +147,13 @@ Result<std::vector<std::string_view>> split_batches(std::string_view records) {
   return batches;
 }
 
+std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states) {
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(states.size());
+  for (const BucketState& state : states) numbers.push_back(state.info.generation);
+  return numbers;
+}
+
 bool is_recent(const RestoreJournal& journal, WallTime now) {
   constexpr WallTime day = WallTime{86'400} * 1'000'000;
   return now < journal.saved + day;
@@ -168,17 +175,24 @@ std::string seal_journal(const RestoreJournal& journal, Random& random) {
   for (const std::uint64_t number : {journal.saved, journal.done, journal.started})
     put_varint(open, number);
   for (const std::uint64_t generation : journal.generations) put_varint(open, generation);
-  return seal_object({ObjectKind::journal, open, journal.into_empty ? "e" : ""}, nullptr, random);
+  std::string content = journal.into_empty ? "e" : "";
+  if (journal.restore_id != 0) put_fixed(content, journal.restore_id);
+  return seal_object({ObjectKind::journal, open, content}, nullptr, random);
 }
 
 Result<RestoreJournal> open_journal(std::string_view object) {
   constexpr std::size_t id_size_max = 255;
   const Result<Envelope> envelope = check_object(object, ObjectKind::journal);
   if (!envelope) return envelope.error();
-  const Result<std::string> flags = open_object(*envelope, nullptr, 1);
+  constexpr std::size_t restore_id_size = sizeof(RestoreJournal::restore_id);
+  Result<std::string> flags = open_object(*envelope, nullptr, 1 + restore_id_size);
   if (!flags) return flags.error();
   Reader reader(envelope->open);
   RestoreJournal journal;
+  if (flags->size() >= restore_id_size) {
+    journal.restore_id = load_fixed<std::uint64_t>(flags->data() + flags->size() - restore_id_size);
+    flags->resize(flags->size() - restore_id_size);
+  }
   journal.into_empty = *flags == "e";
   journal.backup = reader.bytes(reader.varint_up_to(id_size_max));
   for (std::uint64_t* const number : {&journal.saved, &journal.done, &journal.started})

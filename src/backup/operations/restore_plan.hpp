@@ -68,7 +68,12 @@ struct RestoreJournal {
   std::uint64_t done = 0;                    ///< All chunks before this one are restored.
   std::uint64_t started = 0;                 ///< No chunk from this one on was begun.
   bool into_empty = false;                   ///< The restore needed no permission to replace keys.
+  /// Random; makes all attempts to write a counter count once. 0 if there are no counters.
+  std::uint64_t restore_id = 0;
 };
+
+/// RestoreJournal::generations of these buckets.
+std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states);
 
 /// An abandoned restore must not turn a much later one into its continuation.
 bool is_recent(const RestoreJournal& journal, WallTime now);

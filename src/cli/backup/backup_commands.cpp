@@ -10,6 +10,7 @@
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/types/member_key.hpp"
 #include "server/master_keys.hpp"
 
 #include <fmt/format.h>
@@ -104,6 +105,7 @@ int run_backup_restore(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   options.workers = arguments.workers;
+  kv::append_escaped(options.escaped_prefix, options.prefix);
   return run_on_destination(
       arguments, [&](backup::Repository& repository, ProcessEnvironment& process) {
         options.may_replace = [&](const std::vector<std::string>& buckets) {

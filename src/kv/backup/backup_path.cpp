@@ -258,6 +258,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
       co_return RecordPage{walk->cursor(), walk->token(), missed.names(*view),
                            std::move(output.records)};
     output.conflicts = bucket.conflicts;
+    output.type = bucket.type;
     output.now = with.time();
     WindowRead window(parts_, *view, request, missed);
     std::optional<Failure> failure = co_await window.run(*walk, output);

@@ -40,7 +40,8 @@ class BackupSource {
  public:
   virtual ~BackupSource() = default;
 
-  /// Keys in token order, as a GET would show them. A page may be empty and not be the last.
+  /// Keys in token order, as a GET would show them; of a set, each member under its stored key.
+  /// A page may be empty and not be the last.
   /// Failures: quorum_not_met if an arc has no read quorum; cursor_too_old if the bucket was
   /// dropped or truncated; invalid_argument, overloaded, timeout, stale_epoch.
   virtual Task<Outcome<RecordPage>> read(RangeRead request) = 0;

@@ -7,6 +7,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/merge_pages.hpp"
+#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -42,6 +43,13 @@ Result<bool> append_shown(const MergedKey& key, RangeWalk::Output& output) {
     Result<Object> object = decode_record(value.value);
     if (!object) return object.error();
     for (Sibling& sibling : object->live) live.push_back(std::move(sibling));
+  }
+  if (output.type != cluster::BucketType::value) {
+    const std::optional<FoundValue> value = rendered(live, output.now);
+    if (!value) return false;
+    const RecordValue saved{value->content_type, value->meta, value->expires, value->value.view()};
+    append_record(output.records, {name->key, {saved}});
+    return true;
   }
   BackupRecord record{name->key, {}};
   for (const Sibling* const value : shown(live, output.conflicts, output.now))

@@ -55,6 +55,7 @@ class RangeWalk {
     WallTime now = 0;
     std::size_t keys_left = 0;
     std::string records{};
+    cluster::BucketType type = cluster::BucketType::value;
   };
   /// Merges the window into records and moves behind them. It stops at a key whose value no
   /// response included, and the next step then asks all nodes for values. Error corruption.

@@ -1,0 +1,48 @@
+#include "backup/operations/bucket_types.hpp"
+
+#include "base/check.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace ouro::backup {
+
+std::string bucket_type(const BucketInfo& bucket) {
+  const nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
+  const auto type = properties.find("type");
+  return type != properties.end() && type->is_string() ? type->get<std::string>() : "value";
+}
+
+bool holds_counters(const BucketBackup& bucket) { return bucket_type(bucket.info) == "counter"; }
+
+std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& options) {
+  if (options.prefix.empty() || bucket_type(bucket) != "set") return options.prefix;
+  check(!options.escaped_prefix.empty());
+  return options.escaped_prefix;
+}
+
+bool has_typed_bucket(const std::vector<BucketBackup>& buckets) {
+  return std::ranges::any_of(
+      buckets, [](const BucketBackup& bucket) { return bucket_type(bucket.info) != "value"; });
+}
+
+Status check_bucket_type(const BucketInfo& source, const BucketState& target,
+                         const ClusterInfo& cluster) {
+  const std::string saved = bucket_type(source), present = bucket_type(target.info);
+  if (saved != "value" && cluster.feature_level < 3)
+    return Error{ErrorCode::unsupported,
+                 fmt::format("cannot restore bucket {} with type={} at feature level {}; nothing "
+                             "was changed. Finish the upgrade, or select other buckets with "
+                             "--bucket",
+                             source.name, saved, cluster.feature_level)};
+  const bool exists = target.info.configured || !target.empty;
+  if (saved == present || !exists) return {};
+  return Error{ErrorCode::invalid_argument,
+               fmt::format("bucket {} has type={}, but type={} in the backup; nothing was changed. "
+                           "Drop it first, or restore under another name with --as",
+                           target.info.name, present, saved)};
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,29 @@
+// What backups and restores must know of documents, counters and sets. Pure code.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/operations/restore.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+/// The bucket's property `type`. It is "value" if the properties have none.
+std::string bucket_type(const BucketInfo& bucket);
+
+bool holds_counters(const BucketBackup& bucket);
+
+/// The prefix of the selected keys as the bucket stores them. It points into `options`.
+std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& options);
+
+/// Whether any of the buckets has another type than "value".
+bool has_typed_bucket(const std::vector<BucketBackup>& buckets);
+
+/// Whether the records of `source` mean the same in `target`. Errors: unsupported for a typed
+/// bucket below feature level 3; invalid_argument if `target` exists with another type.
+Status check_bucket_type(const BucketInfo& source, const BucketState& target,
+                         const ClusterInfo& cluster);
+
+}  // namespace ouro::backup

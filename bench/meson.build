@@ -52,6 +52,7 @@ slow_clock = shared_module('slow_clock', 'serve/slow_clock.cpp', implicit_includ
 executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/main.cpp',
   'serve/process.cpp', 'serve/profile.cpp', 'serve/report.cpp', 'serve/runner.cpp',
   'serve/servers.cpp', 'serve/sessions.cpp', 'serve/strong_session.cpp',
+  'serve/callgrind.cpp', 'serve/counter_restarts.cpp', 'serve/typed_load.cpp', 'serve/types.cpp',
   implicit_include_directories: false,
   link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 

@@ -3,6 +3,7 @@
 #include "bench/serve/profile.hpp"
 #include "bench/serve/report.hpp"
 #include "bench/serve/runner.hpp"
+#include "bench/serve/types.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -42,9 +43,23 @@ void select_security(Settings& settings) {
   if (settings.workloads.empty()) settings.workloads = {"get", "put"};
 }
 
+void add_types_options(CLI::App& app, Settings& settings, bool& types) {
+  app.add_flag(
+         "--types", types,
+         "The targets of typed buckets; needs valgrind. --workloads: set, increment, restarts")
+      ->excludes("--quick", "--json", "--profile", "--security", "--strong", "--guard");
+  app.add_option("--members", settings.members, "Of the large set of --types")
+      ->check(CLI::Range(1000, 100'000'000));
+  app.add_option("--restarts", settings.restarts, "Of the node that holds the counter of --types")
+      ->check(CLI::Range(2, 500));
+  app.add_option("--restart-burst", settings.restart_burst,
+                 "Restarts between two waits of 40 seconds, in which the node closes its boots")
+      ->check(CLI::Range(1, 50));
+}
+
 int run(int count, char** words) {
   Settings settings;
-  bool guard = false, profile = false, security = false;
+  bool guard = false, profile = false, security = false, types = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see docs/benchmarks.md.");
   app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
@@ -55,6 +70,7 @@ int run(int count, char** words) {
   app.add_flag("--strong", settings.strong, "A strong bucket on three nodes, beside etcd")
       ->excludes("--security");
   app.add_flag("--guard", guard, "Fail if a request takes too many instructions; needs valgrind");
+  add_types_options(app, settings, types);
   app.add_option("--shards", settings.shards, "Of the strong bucket")->check(CLI::Range(1, 64));
   app.add_option("--small-memory-mib", settings.small_memory_mib,
                  "memory_mib of ouro_large, which holds ten times as much data")
@@ -83,6 +99,7 @@ int run(int count, char** words) {
   const Scratch scratch;
   if (profile) return run_profile(settings, scratch.path());
   if (guard) return run_guard(settings, scratch.path());
+  if (types) return run_types(settings, scratch.path());
   const std::vector<Server> all =
       settings.strong ? strong_servers(settings.ouro, settings.shards)
                       : servers(settings.ouro, settings.baseline, settings.small_memory_mib);

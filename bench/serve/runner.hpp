@@ -23,6 +23,9 @@ struct Settings {
   std::string baseline;                ///< Another build of it, or empty.
   unsigned small_memory_mib = 64;      ///< Of the node whose data is ten times as large.
   unsigned shards = 8;
+  std::uint64_t members = 1'000'000;  ///< Of the large set of --types.
+  unsigned restarts = 100;
+  unsigned restart_burst = 20;  ///< Restarts between two waits for the boots to be closed.
   bool json = false;
   bool quick = false;  ///< The latency workloads and the large data set run only if they are named.
   bool strong = false;  ///< The workloads of strong buckets, and a leader's failure.

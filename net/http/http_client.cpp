@@ -285,7 +285,9 @@ class HttpClient::Impl {
     set(CURLOPT_HTTPHEADER, headers.get());
     if (request.method == "HEAD") return set(CURLOPT_NOBODY, 1L);
     set(CURLOPT_MAXFILESIZE_LARGE, static_cast<curl_off_t>(request.response_body_max));
-    if (request.body.empty() && request.method != "PUT" && request.method != "POST") return;
+    const bool has_body =
+        request.method == "PUT" || request.method == "POST" || request.method == "PATCH";
+    if (request.body.empty() && !has_body) return;
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     set(CURLOPT_POSTFIELDS, request.body.data());
   }

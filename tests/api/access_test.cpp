@@ -112,7 +112,7 @@ Users expected_users(const Route& route, const Users& everybody) {
   const bool reads = route.method == HttpMethod::get;
   Users granted = everybody;
   granted.erase("nobody");
-  if (route.selector == "add") return {"admin", "writer"};
+  if (route.selector == "add" || route.method == HttpMethod::patch) return {"admin", "writer"};
   if (path.starts_with("/v1/txn/")) return {"admin", "reader", "writer", "deleter", "lister"};
   if (path == "/v1/leases/{bucket}/{key}") return {"admin", "locker", "operator", "owner"};
   if (path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/")) return {"admin", "locker"};
@@ -171,6 +171,32 @@ TEST_CASE("every route admits exactly the roles that may use it, before it reads
     }
     CHECK(admitted == expected_users(route, everybody));
   }
+}
+
+TEST_CASE("removing members needs delete, and an increment needs read, also in a batch") {
+  Secured node;
+  node.define("editor", {{"b", "t1/", {Verb::read, Verb::write, Verb::remove}}});
+  const auto status = [&node](const std::string& user, const std::string& fields) {
+    const std::string body = R"({"ops":[{"bucket":"b","key":"t1/k",)" + fields + "}]}";
+    const HttpResponse response = node.send(user, HttpMethod::post, "/v1/batch", body);
+    return nlohmann::json::parse(response.body.view())["results"][0]["status"].get<unsigned>();
+  };
+  const std::string removal = R"("op":"patch","value":"{\"add\":[\"a\"],\"remove\":[\"b\"]}")";
+  const std::string increment = R"("op":"add","by":1)";
+  const std::string key = "/v1/kv/b/t1/k";
+  node.set_type(cluster::BucketType::set);
+  CHECK(node.send("writer", HttpMethod::patch, key, R"({"remove":["b"]})").status == 403);
+  CHECK(status("writer", removal) == 403);
+  CHECK(status("deleter", removal) == 403);
+  node.set_type(cluster::BucketType::counter);
+  CHECK(node.send("writer", HttpMethod::post, key + "?add=1").status == 403);
+  CHECK(status("writer", increment) == 403);
+  CHECK(status("reader", increment) == 403);
+  CHECK_FALSE((node.coordinator.had_put || node.coordinator.removed));
+  CHECK(status("editor", increment) == 200);
+  node.set_type(cluster::BucketType::set);
+  CHECK(status("editor", removal) == 204);
+  CHECK(node.send("writer", HttpMethod::patch, key, R"({"add":["a"],"remove":[]})").status == 204);
 }
 
 TEST_CASE("only the exact token authenticates, also once it is cached") {

@@ -141,6 +141,13 @@ struct Bench {
             &tracer};
   }
 
+  /// Gives every bucket this type.
+  void set_type(cluster::BucketType type) {
+    cluster::ViewParts parts = three_nodes().parts();
+    parts.defaults.type = type;
+    metadata.set(cluster::View(std::move(parts)));
+  }
+
   HttpResponse ask(HttpMethod method, std::string_view target, std::string body = {},
                    std::vector<std::pair<std::string_view, std::string_view>> fields = {}) {
     return ask(handler, method, target, std::move(body), std::move(fields));

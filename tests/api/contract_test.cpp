@@ -19,6 +19,7 @@ namespace {
 std::string method_name(HttpMethod method) {
   if (method == HttpMethod::put) return "put";
   if (method == HttpMethod::post) return "post";
+  if (method == HttpMethod::patch) return "patch";
   return method == HttpMethod::del ? "delete" : "get";
 }
 
@@ -69,7 +70,7 @@ TEST_CASE("the contract has every route with its parameters, and no others") {
     }
   }
   for (const auto& [path, methods] : contract["paths"].items())
-    for (const char* method : {"get", "put", "post", "delete"}) {
+    for (const char* method : {"get", "put", "post", "patch", "delete"}) {
       CAPTURE(path, method);
       if (methods.contains(method)) CHECK(served.contains(std::string(method) + " " + path));
     }

@@ -37,6 +37,7 @@ suites += {'api': [
     'text_test.cpp',
     'trace_context_test.cpp',
     'typed_routes_test.cpp',
+    'typed_scan_routes_test.cpp',
     'unsent_test.cpp',
     'value_response_test.cpp',
     'watch_routes_test.cpp',

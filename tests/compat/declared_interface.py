@@ -5,7 +5,7 @@ import shlex
 
 import servers
 
-METHODS = ("get", "head", "put", "post", "delete")
+METHODS = ("get", "head", "put", "post", "patch", "delete")
 # Labels whose values are a fixed vocabulary that alerts and dashboards select by.
 ENUM_LABELS = ("cause", "certificate", "code", "db", "direction", "limit", "log", "mode", "op", "outcome", "port",
                "reason", "stage", "state")

@@ -67,7 +67,7 @@ class Roles(Users, ClusterTest):
     def test_every_operation_needs_credentials_and_a_grant(self):
         anonymous, nobody = self.as_user(None), self.as_user(self.add_user("nobody", [])["token"])
         for path, methods in self.admin.ask("GET", "/openapi.json").json()["paths"].items():
-            for method in methods.keys() & {"get", "put", "post", "delete"}:
+            for method in methods.keys() & {"get", "put", "post", "patch", "delete"}:
                 target = path.format(bucket="b", key="k", name="x", id="x")
                 if (method, path) == ("post", "/v1/kv/{bucket}/{key}"):
                     target += "?add=1"

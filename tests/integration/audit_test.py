@@ -103,7 +103,8 @@ class Records(Audited):
         self.start()
         self.create_strong_bucket()
         paths = self.admin.ask("GET", "/openapi.json").json()["paths"]
-        operations = [(method, path) for path in paths for method in paths[path].keys() & {"put", "post", "delete"}]
+        writes = {"put", "post", "patch", "delete"}
+        operations = [(method, path) for path in paths for method in paths[path].keys() & writes]
         self.assertLessEqual(CHANGES_NOTHING, set(operations))
         # A change is recorded even if it fails. Data access needs a request that gets as far as a key.
         samples = {

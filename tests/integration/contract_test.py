@@ -8,7 +8,7 @@ import cluster
 from cluster import ClusterTest
 
 JSON = {"Content-Type": "application/json"}
-METHODS = ("get", "head", "put", "post", "delete")
+METHODS = ("get", "head", "put", "post", "patch", "delete")
 
 
 def document(value):

@@ -43,9 +43,12 @@ class Examples(ClusterTest):
     def test_a_node_accepts_every_example_request(self):
         self.node.ask("PUT", "/v1/buckets/users", json.dumps({"conflict": "strong", "watch": True}))
         wait_until(lambda: self.node.get("ready", "users").status == 404, 60, "the bucket has a leader")
+        self.node.ask("PUT", "/v1/buckets/profiles", json.dumps({"type": "document"}))
         for path, method, operation, parameters in self.operations:
             examples = {place: {each["name"]: each["example"] for each in map(self.resolved, parameters)
                                 if each["in"] == place and "example" in each} for place in ("path", "query")}
+            if method == "patch":
+                examples["path"]["bucket"] = "profiles"
             target = path.format(**examples["path"]) + "?" + urllib.parse.urlencode(examples["query"])
             formats = operation.get("requestBody", {}).get("content", {}).values()
             body = next((each["example"] for each in formats), None)

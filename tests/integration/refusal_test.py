@@ -46,7 +46,7 @@ class Refusal(ClusterTest):
     def test_a_wrong_method_is_told_which_there_are(self):
         answer = self.alone(self.node).ask("POST", "/v1/kv/test/k", b"x")
         self.assert_problem(answer, 405, "method_not_allowed")
-        self.assertEqual(answer.headers["allow"], "GET, HEAD, PUT, DELETE")
+        self.assertEqual(answer.headers["allow"], "GET, HEAD, PUT, DELETE, PATCH")
         self.assert_problem(self.node.ask("DELETE", "/v1/ring"), 405, "method_not_allowed")
 
     def test_wrong_fields_are_named(self):

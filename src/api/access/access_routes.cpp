@@ -28,10 +28,9 @@ constexpr Duration access_change_timeout = std::chrono::seconds(10);
 constexpr Duration propagation_timeout = std::chrono::seconds(2);
 constexpr Duration propagation_poll = std::chrono::milliseconds(20);
 
-std::string query_value(const Call& call, std::string_view name) {
-  for (const auto& [parameter, value] : call.query)
-    if (parameter == name) return value;
-  return {};
+std::string query_or_empty(const Call& call, std::string_view name) {
+  const std::string* const value = query_value(call, name);
+  return value != nullptr ? *value : std::string();
 }
 
 HttpResponse no_such_entry(const Call& call, std::string_view kind) {
@@ -167,8 +166,8 @@ HttpResponse get_whoami(const Call& call) {
 }
 
 HttpResponse get_access_decision(const Call& call) {
-  AccessQuestion question{query_value(call, "user"), Verb::read, query_value(call, "bucket"),
-                          query_value(call, "key")};
+  AccessQuestion question{query_or_empty(call, "user"), Verb::read, query_or_empty(call, "bucket"),
+                          query_or_empty(call, "key")};
   if (question.user.empty()) question.user = call.caller.user();
   if (question.user != call.caller.user())
     if (auto denied = check_cluster(call, Verb::auth)) return problem_response(*denied, call.asked);
@@ -177,7 +176,7 @@ HttpResponse get_access_decision(const Call& call) {
   };
   if (const Status named = cluster::check_access_name("user", question.user); !named)
     return refuse("user: " + named.error().message);
-  const std::optional<Verb> verb = cluster::verb_named(query_value(call, "verb"));
+  const std::optional<Verb> verb = cluster::verb_named(query_or_empty(call, "verb"));
   if (!verb) return refuse("verb must be one of " + cluster::verbs_text(cluster::all_verbs()));
   question.verb = *verb;
   if (question.bucket.empty() && !cluster::cluster_verbs.has_any(*verb))
@@ -248,7 +247,7 @@ Task<HttpResponse> delete_user(Call call) {
 HttpResponse get_tokens(const Call& call) {
   return json_response(call.asked,
                        tokens_json(call.services.administration.state()->access,
-                                   query_value(call, "user"), call.services.clock.wall()));
+                                   query_or_empty(call, "user"), call.services.clock.wall()));
 }
 
 HttpResponse get_token(const Call& call) {

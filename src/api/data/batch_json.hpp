@@ -22,9 +22,9 @@ constexpr std::size_t batch_answers_max = std::size_t{16} << 20;
 
 /// One operation as the request that it stands for.
 struct BatchItem {
-  HttpMethod method = HttpMethod::get;
-  kv::KeyName name;   ///< As it was sent: it may be none.
-  std::string query;  ///< Of the target, with its "?"; empty for most.
+  HttpMethod method = HttpMethod::get;  ///< POST for the operation "add".
+  kv::KeyName name;                     ///< As it was sent: it may be none.
+  std::string query;                    ///< Of the target, with its "?"; empty for most.
   std::vector<std::pair<std::string, std::string>> fields;  ///< Header fields.
   SharedBytes value;
   std::optional<Problem> problem;  ///< It cannot be read; told in its place among the results.
@@ -34,8 +34,9 @@ struct BatchItem {
 std::string target_of(const BatchItem& item);
 
 /// {"ops":[{"op","bucket","key"|"key_base64","value"|"value_base64","content_type","context","ttl",
-/// "idempotency_key","meta":{}, and any parameter of a single request, such as "r"}]}. Problems:
-/// bad_body, and batch_too_large (413) for too many operations, or too many values in one.
+/// "idempotency_key","meta":{},"by", and any parameter of a single request, such as "r"}]}.
+/// Problems: bad_body, and batch_too_large (413) for too many operations, or too many values in
+/// one.
 Checked<std::vector<BatchItem>> read_batch(const SharedBytes& body);
 
 /// What became of an operation. A write that succeeded needs no response to be described.

@@ -10,6 +10,7 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
+#include "base/text.hpp"
 #include "kv/model/batcher.hpp"
 #include "runtime/url.hpp"
 
@@ -80,6 +81,7 @@ class ItemReader {
   BatchItem take() {
     if (!named_) fail("an operation must be an object with \"op\", \"bucket\" and \"key\"");
     named_ = false;
+    if (by_ || item_.method == HttpMethod::post) finish_addend();
     drop_oversized_name();
     return std::exchange(item_, {});
   }
@@ -105,11 +107,32 @@ class ItemReader {
     name.key = std::string();
   }
 
+  /// "by" may come before "op", so it is checked at the end of the operation.
+  void finish_addend() {
+    const std::string by = std::exchange(by_, std::nullopt).value_or("");
+    if (item_.method != HttpMethod::post) return add_parameter("by", by);
+    if (!parse_integer<std::int64_t>(by)) return fail("\"by\" must be a 64-bit signed integer");
+    if (!item_.value.empty()) return fail("an add has no value: give the amount as \"by\"");
+    const auto is_meta = [](const auto& field) {
+      return field.first == meta_items_field || field.first == raw_meta_field;
+    };
+    if (std::ranges::any_of(item_.fields, is_meta))
+      return fail(Problem(400, "unsupported_field", "an add stores no metadata: leave it out"));
+    add_parameter("add", by);
+  }
+
   void read_other(std::string_view name, std::string text) {
     const auto field = std::ranges::find(header_fields, name, &Field::member);
     if (field != header_fields.end())
       add_field(field->field, std::move(text));
-    else if (item_.query.size() + name.size() + text.size() > operation_target_max)
+    else if (name != "by")
+      add_parameter(name, text);
+    else if (std::exchange(by_, std::move(text)))
+      fail("\"by\" is given twice");
+  }
+
+  void add_parameter(std::string_view name, const std::string& text) {
+    if (item_.query.size() + name.size() + text.size() > operation_target_max)
       fail(bad_parameter("parameter " + quoted_start(name) + " is unknown or too long"));
     else
       item_.query += (item_.query.empty() ? "?" : "&") + percent_encode(name, false) + "=" +
@@ -122,8 +145,12 @@ class ItemReader {
       item_.method = HttpMethod::put;
     } else if (name == "delete") {
       item_.method = HttpMethod::del;
+    } else if (name == "patch") {
+      item_.method = HttpMethod::patch;
+    } else if (name == "add") {
+      item_.method = HttpMethod::post;
     } else if (name != "get") {
-      fail("op is " + quoted_start(name) + " and must be put, get or delete");
+      fail("op is " + quoted_start(name) + " and must be put, get, delete, patch or add");
     }
   }
 
@@ -136,6 +163,7 @@ class ItemReader {
 
   BatchItem item_;
   bool named_ = false;  // has it an "op"?
+  std::optional<std::string> by_;
 };
 
 /// Reads {"ops":[{"name":"text"|number, ...}, ...]}, and nothing else.
@@ -254,7 +282,11 @@ class BatchReader final : public JsonEvents {
 
   bool null() override { return at_ == At::item || at_ == At::meta || other(); }
   bool boolean(bool) override { return other(); }
-  bool number_integer(number_integer_t) override { return other(); }
+  bool number_integer(number_integer_t number) override {
+    if (at_ != At::item || name_ != "by") return other();
+    reader_.read_text(name_, std::to_string(number));
+    return true;
+  }
   bool number_float(number_float_t, const string_t&) override { return other(); }
   bool binary(binary_t&) override { return other(); }
   bool number_unsigned(number_unsigned_t number) override {

@@ -83,7 +83,8 @@ std::optional<Problem> problem_with_value_headers(const Call& call,
   };
   Route narrowed = *call.caller.route();
   if (has(HttpMethod::del)) narrowed.headers = "Idempotency-Key Ouro-TTL Ouro-Meta-*";
-  if (has(HttpMethod::put)) narrowed.headers = "Idempotency-Key";
+  if (has(HttpMethod::put) || has(HttpMethod::patch) || has(HttpMethod::post))
+    narrowed.headers = "Idempotency-Key";
   return problem_with_headers(call.request.head, narrowed);
 }
 
@@ -103,6 +104,9 @@ Task<void> carry_out(Batch& batch, const BatchItem& item, HttpResponse& response
   const bool gets = item.method == HttpMethod::get;
   const std::string target = target_of(item);
   request.head.target = target;
+  // For the audit records of what the operation's route checks by itself.
+  request.head.method_name = whole.request.head.method_name;
+  request.head.peer = whole.request.head.peer;
   const Checked<Match> match = find_route(item.method, target);
   std::optional<Problem> problem = item.problem;
   if (!problem && !match) problem = match.error();
@@ -145,11 +149,13 @@ bool is_strict(const Services& services, const kv::KeyName& name) {
 }
 
 /// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
-/// or is wrong: carry_out() tells that. A write that has an idempotency key, keeps the TTL or is
-/// strict first reads from other replicas, so the Batcher bounds how many of those run at once.
+/// or is wrong: carry_out() tells that. A write that has an idempotency key, keeps the TTL, is
+/// typed or is strict first reads from other replicas, so the Batcher bounds how many of those run
+/// at once.
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
-  if (item.problem || item.method == HttpMethod::get || !item.query.empty()) return std::nullopt;
-  if (kv::check_name(item.name) || is_strong_bucket(batch.services, item.name.bucket))
+  const bool replaces = item.method == HttpMethod::put || item.method == HttpMethod::del;
+  if (item.problem || !replaces || !item.query.empty()) return std::nullopt;
+  if (kv::check_name(item.name) || !bucket_kind(batch.services, item.name.bucket).is_plain())
     return std::nullopt;
   HttpRequest request = request_of(batch, item);
   Checked<KvOrder> order =

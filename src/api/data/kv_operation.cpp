@@ -1,6 +1,7 @@
 #include "api/data/kv_operation.hpp"
 
 #include "api/data/kv_terms.hpp"
+#include "api/data/typed_operation.hpp"
 #include "api/http/text.hpp"
 
 #include <algorithm>
@@ -32,10 +33,6 @@ std::optional<std::uint64_t> parse_ttl(std::string_view text) {
   return seconds;
 }
 
-unsigned replicas_of(const cluster::View& view, const std::string& bucket) {
-  return std::min(view.bucket(bucket).n, static_cast<unsigned>(view.nodes().size()));
-}
-
 kv::WriteTerms write_terms(const KvTerms& terms, const KvFields& fields) {
   return {terms.pw, terms.durability, terms.sloppy, std::string(fields.idempotency_key)};
 }
@@ -53,6 +50,10 @@ kv::Put put_of(HttpRequest& request, kv::KeyName&& name, const KvTerms& terms, K
 }
 
 }  // namespace
+
+unsigned replicas_of(const cluster::View& view, const cluster::BucketProperties& bucket) {
+  return std::min(bucket.n, static_cast<unsigned>(view.nodes().size()));
+}
 
 std::string stored_content_type(const KvFields& fields) {
   return std::string(fields.content_type.empty() ? "application/octet-stream"
@@ -79,7 +80,11 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
     return needs_strong_bucket(header, name.bucket);
   KvTerms terms;
   if (!query.empty()) {
-    const Checked<KvTerms> read = read_terms(query, replicas_of(view, name.bucket));
+    const cluster::BucketProperties& bucket = view.bucket(name.bucket);
+    if (reads)
+      if (auto problem = problem_with_set_parameters(query, name.bucket, bucket.type))
+        return *std::move(problem);
+    const Checked<KvTerms> read = read_terms(query, replicas_of(view, bucket));
     if (!read) return read.error();
     terms = *read;
   }

@@ -26,6 +26,8 @@ struct KvOrder {
   KvFields fields;  ///< Views of the request.
 };
 
+/// How many replicas a key of the bucket has.
+unsigned replicas_of(const cluster::View& view, const cluster::BucketProperties& bucket);
 /// The Content-Type of a write, or the default.
 std::string stored_content_type(const KvFields& fields);
 /// Whether Ouro-TTL is "keep".
@@ -35,8 +37,8 @@ Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields);
 /// Adds the SHA-256 of the value to its metadata, unless one was stored with it.
 Task<void> add_digest(kv::FoundValue& value);
 
-/// Takes the body of a PUT or POST as it is: what was encoded must have been decoded. Problems:
-/// those of read_fields() and read_terms(), bad_ttl and cas_needs_strong.
+/// Takes the body of a write as it is: what was encoded must have been decoded. Problems:
+/// those of read_fields() and read_terms(), bad_ttl, cas_needs_strong and wrong_type.
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view);

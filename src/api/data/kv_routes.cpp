@@ -1,5 +1,6 @@
-// PUT, GET, HEAD and DELETE of one key.
+// The routes of one key. They serve plain values here, and pass strong and typed buckets on.
 #include "api/data/kv_operation.hpp"
+#include "api/data/typed_operation.hpp"
 #include "api/data/value_response.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/routes.hpp"
@@ -68,7 +69,19 @@ Continuation respond_when_read(std::unique_ptr<ValueRead> read, Continuation res
   respond(*read, response);
 }
 
+/// For a bucket that is strong or has a type.
+Task<HttpResponse> pass_on(Call&& call, BucketKind kind, Action::Waiting strong_route) {
+  if (kind.is_strong) return strong_route(std::move(call));
+  return serve_typed_key(std::move(call), kind.type);
+}
+
 }  // namespace
+
+BucketKind bucket_kind(const Services& services, std::string_view bucket) {
+  const std::shared_ptr<const cluster::View> view = services.metadata.view();
+  const cluster::BucketProperties& properties = view->bucket(bucket);
+  return {properties.conflicts == cluster::Conflicts::strong, properties.type};
+}
 
 Task<void> add_digest(kv::FoundValue& value) {
   if (find_meta(value.meta, meta_sha256).data() != nullptr) co_return;
@@ -77,8 +90,8 @@ Task<void> add_digest(kv::FoundValue& value) {
 }
 
 Continuation get_value(Call& call, HttpResponse& response) {
-  if (is_strong_bucket(call.services, call.name.bucket))
-    return respond_later(get_strong_value(std::move(call)), response);
+  if (const BucketKind kind = bucket_kind(call.services, call.name.bucket); !kind.is_plain())
+    return respond_later(pass_on(std::move(call), kind, get_strong_value), response);
   auto read = std::make_unique<ValueRead>(call);
   if (!read->order) {
     response = problem_response(read->order.error(), read->asked);
@@ -95,8 +108,8 @@ Continuation get_value(Call& call, HttpResponse& response) {
 }
 
 Task<HttpResponse> put_value(Call call) {
-  if (is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await put_strong_value(std::move(call));
+  const BucketKind kind = bucket_kind(call.services, call.name.bucket);
+  if (!kind.is_plain()) co_return co_await pass_on(std::move(call), kind, put_strong_value);
   Checked<KvOrder> order = order_of(call);
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Put& put = std::get<kv::Put>(order->operation);
@@ -118,8 +131,8 @@ Task<HttpResponse> put_value(Call call) {
 }
 
 Task<HttpResponse> delete_value(Call call) {
-  if (is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await delete_strong_value(std::move(call));
+  const BucketKind kind = bucket_kind(call.services, call.name.bucket);
+  if (!kind.is_plain()) co_return co_await pass_on(std::move(call), kind, delete_strong_value);
   Checked<KvOrder> order = order_of(call);
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Journey journey = journey_of(call);
@@ -129,6 +142,19 @@ Task<HttpResponse> delete_value(Call call) {
   HttpResponse response = response_of(written, call.asked);
   tell_timing(response, journey, call);
   co_return response;
+}
+
+Task<HttpResponse> patch_value(Call call) {
+  const cluster::BucketType type = bucket_kind(call.services, call.name.bucket).type;
+  if (type == cluster::BucketType::value)
+    co_return problem_response(wrong_type("PATCH", call.name.bucket, type), call.asked);
+  co_return co_await serve_typed_key(std::move(call), type);
+}
+
+Task<HttpResponse> increment_value(Call call) {
+  const cluster::BucketType type = bucket_kind(call.services, call.name.bucket).type;
+  if (type == cluster::BucketType::value) return add_to_number(std::move(call));
+  return serve_typed_key(std::move(call), type);
 }
 
 }  // namespace ouro::api

@@ -189,8 +189,11 @@ HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Aske
 HttpResponse found_response(kv::Found found, const KvFields& fields, const Asked& asked) {
   if (found.values.size() == 1) return one_value(found, fields, asked);
   if (found.values.size() > 1) return siblings(found, fields, asked);
-  HttpResponse response =
-      problem_response(not_found("the key does not exist: PUT a value to it to create it"), asked);
+  return absent_response(found, "the key does not exist: PUT a value to it to create it", asked);
+}
+
+HttpResponse absent_response(const kv::Found& found, std::string_view detail, const Asked& asked) {
+  HttpResponse response = problem_response(not_found(std::string(detail)), asked);
   set_answer_fields(response, found, found.answered);
   return response;
 }
@@ -209,6 +212,12 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
   if (written.siblings > 1) response.set("Ouro-Siblings", std::to_string(written.siblings));
   set_answer_fields(response, written, written.acknowledged);
   return response;
+}
+
+void set_sum(HttpResponse& response, SharedBytes sum) {
+  response.status = 200;
+  response.set("Content-Type", "text/plain");
+  response.body = std::move(sum);
 }
 
 void add_representation(HttpResponse& response, kv::FoundValue value, const kv::Written& written) {

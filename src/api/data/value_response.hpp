@@ -14,8 +14,14 @@ namespace ouro::api {
 /// 416. `fields` are those of the request.
 HttpResponse found_response(kv::Found found, const KvFields& fields, const Asked& asked);
 
+/// 404 for a read that had its quorum and found no value.
+HttpResponse absent_response(const kv::Found& found, std::string_view detail, const Asked& asked);
+
 /// PUT and POST: 201 created, 204 replaced. DELETE: 204, or 404 when there was nothing to delete.
 HttpResponse written_response(const kv::Written& written, const Asked& asked);
+
+/// Turns the response to a write into that to an increment: 200 with the decimal sum.
+void set_sum(HttpResponse& response, SharedBytes sum);
 
 /// Shows the value that was written, for Prefer: return=representation; unless it has siblings now,
 /// which only a read can show.

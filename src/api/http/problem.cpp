@@ -34,6 +34,14 @@ Meaning meaning_of(kv::FailureCode code) {
       return {422, "idempotency_key_reused"};
     case kv::FailureCode::cursor_too_old:
       return {410, "cursor_too_old"};
+    case kv::FailureCode::wrong_type:
+      return {409, "wrong_type"};
+    case kv::FailureCode::bad_body:
+      return {400, "bad_body"};
+    case kv::FailureCode::too_large:
+      return {413, "value_too_large"};
+    case kv::FailureCode::overflow:
+      return {409, "overflow"};
   }
   return {500, "internal"};
 }

@@ -39,6 +39,9 @@ struct Call {
   std::string body_sha256{};  ///< Of the body, if the client sent one and it was verified.
 };
 
+/// The value of a query parameter; null if it is absent.
+const std::string* query_value(const Call& call, std::string_view name);
+
 /// What a route does: with waiting, at once, or at once if it can.
 struct Action {
   using Waiting = Task<HttpResponse> (*)(Call);

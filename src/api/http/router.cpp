@@ -55,6 +55,8 @@ std::string_view name_of(HttpMethod method) {
       return "PUT";
     case HttpMethod::post:
       return "POST";
+    case HttpMethod::patch:
+      return "PATCH";
     default:
       return "DELETE";
   }

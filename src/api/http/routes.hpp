@@ -5,10 +5,25 @@
 
 namespace ouro::api {
 
+/// What decides which functions serve the keys of a bucket.
+struct BucketKind {
+  bool is_strong = false;
+  cluster::BucketType type = cluster::BucketType::value;
+
+  /// Neither strong nor typed.
+  bool is_plain() const { return !is_strong && type == cluster::BucketType::value; }
+};
+
 // kv_routes.cpp
+BucketKind bucket_kind(const Services& services, std::string_view bucket);
 Continuation get_value(Call& call, HttpResponse& response);
 Task<HttpResponse> put_value(Call call);
 Task<HttpResponse> delete_value(Call call);
+Task<HttpResponse> patch_value(Call call);
+Task<HttpResponse> increment_value(Call call);
+
+// typed_routes.cpp: the routes above pass a call on to it if the bucket has a type.
+Task<HttpResponse> serve_typed_key(Call call, cluster::BucketType type);
 
 // bucket_routes.cpp
 HttpResponse get_buckets(const Call& call);

@@ -1,5 +1,6 @@
 // GET, PUT, DELETE and add of one key in a strong bucket, and transactions over several.
 #include "api/data/kv_operation.hpp"
+#include "api/data/typed_operation.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/routes.hpp"
@@ -8,7 +9,6 @@
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
-#include "base/text.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -42,6 +42,9 @@ std::optional<Problem> read_conditions(const Call& call, const KvFields& fields,
 Checked<KeyRequest> read_key_request(Call& call, KeyVerb verb) {
   Checked<strong::Target> target = strong_target(call);
   if (!target) return target.error();
+  if (auto problem =
+          problem_with_set_parameters(call.query, call.name.bucket, cluster::BucketType::value))
+    return *std::move(problem);
   Checked<KvFields> fields = read_fields(call.request.head);
   if (!fields) return fields.error();
   if (fields->context.data() != nullptr)
@@ -201,12 +204,8 @@ Task<HttpResponse> add_to_number(Call call) {
     co_return problem_response(*denied, call.asked);
   Checked<KeyRequest> request = read_key_request(call, KeyVerb::add);
   if (!request) co_return problem_response(request.error(), call.asked);
-  const std::string* const text = query_value(call, "add");
-  const std::optional<std::int64_t> addend =
-      text != nullptr ? parse_integer<std::int64_t>(*text) : std::nullopt;
-  if (!addend)
-    co_return problem_response(bad_parameter("add must be a decimal 64-bit signed integer"),
-                               call.asked);
+  const Checked<std::int64_t> addend = read_addend(call);
+  if (!addend) co_return problem_response(addend.error(), call.asked);
   const Checked<std::optional<std::uint64_t>> ttl = read_ttl(request->fields);
   if (!ttl) co_return problem_response(ttl.error(), call.asked);
   request->txn.then.front().ttl_seconds = *ttl;
@@ -215,9 +214,7 @@ Task<HttpResponse> add_to_number(Call call) {
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = written_response(written_of(call, outcome->results.front()), call.asked);
-  response.status = 200;
-  response.set("Content-Type", "text/plain");
-  response.body = outcome->results.front().value.bytes;
+  set_sum(response, outcome->results.front().value.bytes);
   co_return timed(std::move(response), call);
 }
 

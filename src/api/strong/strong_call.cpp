@@ -93,12 +93,6 @@ strong::Caller strong_caller(const Call& call) {
           call.caller.may_bucket(Verb::bucket_admin, call.name.bucket)};
 }
 
-const std::string* query_value(const Call& call, std::string_view name) {
-  for (const auto& [parameter, value] : call.query)
-    if (parameter == name) return &value;
-  return nullptr;
-}
-
 Problem problem_of(const strong::Failure& failure) {
   Problem problem = problem_for(failure.code, failure.detail);
   problem.retryable = failure.retryable();

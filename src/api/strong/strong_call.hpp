@@ -14,9 +14,6 @@ Checked<strong::Target> strong_target(const Call& call);
 
 strong::Caller strong_caller(const Call& call);
 
-/// The value of a query parameter; null if it is absent.
-const std::string* query_value(const Call& call, std::string_view name);
-
 Problem problem_of(const strong::Failure& failure);
 /// The problem's response; for a failed precondition, with the current ETag.
 HttpResponse failure_response(const strong::Failure& failure, const Asked& asked);

@@ -31,9 +31,10 @@ const nlohmann::json& contract() {
 /// Nothing if the contract says that the body is not JSON.
 std::optional<nlohmann::json> schema_of(const Route& route) {
   if (route.body_max == 0) return std::nullopt;
-  const char* const method = route.method == HttpMethod::put    ? "put"
-                             : route.method == HttpMethod::post ? "post"
-                                                                : "delete";
+  const char* const method = route.method == HttpMethod::put     ? "put"
+                             : route.method == HttpMethod::post  ? "post"
+                             : route.method == HttpMethod::patch ? "patch"
+                                                                 : "delete";
   const nlohmann::json& operation = contract().at("paths").at(std::string(route.path)).at(method);
   nlohmann::json body = operation.value("requestBody", nlohmann::json::object());
   if (body.contains("$ref"))
@@ -43,7 +44,7 @@ std::optional<nlohmann::json> schema_of(const Route& route) {
   return std::optional(body["content"]["application/json"].at("schema"));
 }
 
-/// Its buckets are strong, so that the routes of such buckets read their bodies.
+/// Its buckets are strong, or sets for a PATCH, so that the routes read their bodies.
 struct StrongBench : Bench {
   StrongBench() {
     cluster::ViewParts parts = three_nodes().parts();
@@ -52,6 +53,7 @@ struct StrongBench : Bench {
   }
 
   HttpResponse send(const Route& route, std::string body) {
+    if (route.method == HttpMethod::patch) set_type(cluster::BucketType::set);
     std::string target(route.path);
     for (std::size_t at = target.find('{'); at != target.npos; at = target.find('{'))
       target.replace(at, target.find('}') + 1 - at, "a");

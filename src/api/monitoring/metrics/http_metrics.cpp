@@ -13,6 +13,8 @@ std::string method_name(HttpMethod method) {
       return "PUT";
     case HttpMethod::post:
       return "POST";
+    case HttpMethod::patch:
+      return "PATCH";
     case HttpMethod::del:
       return "DELETE";
     default:

@@ -2,6 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
+#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -69,10 +70,40 @@ Json log_of(const kv::KeyCopy& copy) {
   return {{"writes", std::move(writes)}, {"complete", copy.notes.log_read}};
 }
 
-Json copy_of(const kv::KeyCopy& copy, const cluster::View& view) {
-  Json entry{{"node", name_of(view, copy.node)}, {"role", copy.primary ? "primary" : "fallback"}};
-  entry["error"] = copy.error;
-  if (!copy.error.empty()) return entry;
+const char* name_of(kv::EntryKind kind) {
+  if (kind == kv::EntryKind::value) return "value";
+  return kind == kv::EntryKind::field ? "field" : "share";
+}
+
+/// The parts of a document or counter. Their bytes are binary, and are left out.
+Json entries_of(const kv::KeyCopy& copy) {
+  Json entries = Json::array();
+  for (const kv::Sibling& entry : copy.object.live)
+    entries.push_back({{"dot", dot_text(entry.dot)},
+                       {"kind", name_of(entry.kind)},
+                       {"modified", rfc3339(kv::date_of(entry))},
+                       {"expires", time_or_null(entry.expires)},
+                       {"deleted", entry.removed},
+                       {"size", entry.value.size()}});
+  return entries;
+}
+
+/// The one value that those parts make, with the dot of the latest.
+Json rendered_of(const kv::KeyCopy& copy) {
+  Json live = Json::array();
+  if (!copy.value || copy.object.live.empty()) return live;
+  const auto latest = std::ranges::max_element(copy.object.live, {}, &kv::Sibling::stamp);
+  live.push_back({{"dot", dot_text(latest->dot)},
+                  {"etag", copy.value->etag},
+                  {"modified", rfc3339(copy.value->modified)},
+                  {"expires", time_or_null(copy.value->expires)},
+                  {"deleted", false},
+                  {"size", copy.value->value.size()},
+                  {"content_type", copy.value->content_type}});
+  return live;
+}
+
+Json values_of(const kv::KeyCopy& copy) {
   Json live = Json::array();
   for (const kv::Sibling& value : copy.object.live)
     live.push_back({{"dot", dot_text(value.dot)},
@@ -82,13 +113,21 @@ Json copy_of(const kv::KeyCopy& copy, const cluster::View& view) {
                     {"deleted", value.removed},
                     {"size", value.value.size()},
                     {"content_type", value.content_type}});
+  return live;
+}
+
+Json copy_of(const kv::KeyCopy& copy, cluster::BucketType type, const cluster::View& view) {
+  Json entry{{"node", name_of(view, copy.node)}, {"role", copy.primary ? "primary" : "fallback"}};
+  entry["error"] = copy.error;
+  if (!copy.error.empty()) return entry;
   Json hints = Json::array();
   std::map<NodeId, std::size_t> per_target;
   for (const kv::KeptHint& hint : copy.notes.hints)
     if (++per_target[hint.target] <= kv::key_hints_shown)
       hints.push_back({{"target", name_of(view, hint.target)}, {"since", rfc3339(hint.since)}});
   entry["hints_complete"] = hints.size() == copy.notes.hints.size();
-  entry["live"] = std::move(live);
+  entry["live"] = kv::is_composite(type) ? rendered_of(copy) : values_of(copy);
+  if (kv::is_composite(type)) entry["entries"] = entries_of(copy);
   entry["rest"] = rest_of(copy.object.rest);
   entry["log"] = log_of(copy);
   entry["seen"] = !copy.context.empty();
@@ -139,11 +178,11 @@ std::string anti_entropy_json(const kv::RepairStatus& status, const cluster::Vie
 }
 
 std::string key_report_json(const kv::KeyReport& report, const kv::KeyName& name, WallTime as_of,
-                            const cluster::View& view) {
+                            const cluster::View& view, const std::optional<std::string>& member) {
   Json preference_list = Json::array(), fallbacks = Json::array(), replicas = Json::array();
   for (const kv::KeyCopy& copy : report.copies) {
     (copy.primary ? preference_list : fallbacks).push_back(name_of(view, copy.node));
-    replicas.push_back(copy_of(copy, view));
+    replicas.push_back(copy_of(copy, report.type, view));
   }
   const auto texts_of = [](const std::vector<kv::Dot>& dots) {
     Json texts = Json::array();
@@ -163,7 +202,11 @@ std::string key_report_json(const kv::KeyReport& report, const kv::KeyName& name
                   {"etags", texts_of(report.answer)},
                   {"lost", texts_of(report.lost)},
                   {"why", report.why}}}};
+  if (report.value) document["answer"]["etags"].push_back(report.value->etag);
+  if (report.type != cluster::BucketType::value)
+    document["type"] = std::string(cluster::name(report.type));
   put_bytes(document, "key", name.key);
+  if (member) put_bytes(document, "member", *member);
   return dump_json(document);
 }
 

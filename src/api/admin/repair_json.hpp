@@ -7,6 +7,7 @@
 #include "kv/repair/desk.hpp"
 #include "kv/repair/forensics.hpp"
 
+#include <optional>
 #include <string>
 
 namespace ouro::api {
@@ -16,6 +17,7 @@ std::string anti_entropy_json(const kv::RepairStatus& status, const cluster::Vie
 
 /// GET /v1/debug/key/{bucket}/{key}
 std::string key_report_json(const kv::KeyReport& report, const kv::KeyName& name, WallTime as_of,
-                            const cluster::View& view);
+                            const cluster::View& view,
+                            const std::optional<std::string>& member = {});
 
 }  // namespace ouro::api

@@ -2,9 +2,13 @@
 #include "api/admin/cluster_request_json.hpp"
 #include "api/admin/repair_json.hpp"
 #include "api/http/routes.hpp"
+#include "api/http/text.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <chrono>
+#include <optional>
+#include <string>
 #include <utility>
 
 namespace ouro::api {
@@ -16,6 +20,16 @@ constexpr Duration report_time = 5s;
 
 Problem unavailable() {
   return Problem(404, "no_such_route", "anti-entropy is not available on this node");
+}
+
+std::optional<Problem> problem_with_member(const kv::KeyName& name,
+                                           const std::optional<std::string>& member, bool is_set) {
+  if (!member) return std::nullopt;
+  if (!is_set) return Problem(409, "wrong_type", "member applies only to a bucket with type=set");
+  if (name.key.size() + member->size() <= kv::key_size_max && is_utf8(*member)) return std::nullopt;
+  return bad_parameter("member must be UTF-8, and have at most " +
+                       std::to_string(kv::key_size_max) +
+                       " bytes together with the name of the set");
 }
 
 Task<HttpResponse> pause(Call call, bool paused) {
@@ -35,11 +49,24 @@ Task<HttpResponse> pause(Call call, bool paused) {
 Task<HttpResponse> get_key_report(Call call) {
   const Services& with = call.services;
   if (with.forensics == nullptr) co_return problem_response(unavailable(), call.asked);
-  const kv::Outcome<kv::KeyReport> report =
-      co_await with.forensics->examine(call.name, with.clock.now() + report_time);
+  std::optional<std::string> member;
+  for (const auto& [name, value] : call.query)
+    if (name == "member") member = value;
+  const bool is_set =
+      with.metadata.view()->bucket(call.name.bucket).type == cluster::BucketType::set;
+  if (auto problem = problem_with_member(call.name, member, is_set))
+    co_return problem_response(*problem, call.asked);
+  kv::KeyName stored = call.name;
+  if (is_set) stored.key = kv::member_key(call.name.key, member.value_or(std::string()));
+  kv::Outcome<kv::KeyReport> report =
+      co_await with.forensics->examine(std::move(stored), with.clock.now() + report_time);
   if (!report) co_return problem_response(problem_of(report.error()), call.asked);
-  co_return json_response(
-      call.asked, key_report_json(*report, call.name, with.clock.wall(), *with.metadata.view()));
+  if (is_set && !member)
+    report->why =
+        "these nodes store the set as one record per member: name a member to compare its copies "
+        "(member=, or --member)";
+  co_return json_response(call.asked, key_report_json(*report, call.name, with.clock.wall(),
+                                                      *with.metadata.view(), member));
 }
 
 Task<HttpResponse> pause_anti_entropy(Call call) { return pause(std::move(call), true); }

@@ -9,10 +9,11 @@
 namespace ouro::api {
 namespace {
 
-void put_item(std::string& out, const kv::Listed& listed, bool values) {
+void put_item(std::string& out, const kv::Listed& listed, bool values, bool key_only) {
   const std::size_t begin = out.size();
   put_json_bytes(out, "key", listed.key);
   out[begin] = '{';  // instead of the comma
+  if (key_only) return out.push_back('}');
   put_json_name(out, "etag");
   put_json_text(out, listed.newest.etag);
   put_json_name(out, "size");
@@ -50,7 +51,7 @@ std::string listing_json(const kv::Listing& listing, bool values) {
   document = "{\"items\":[";
   for (const kv::Listed& listed : listing.items) {
     if (&listed != &listing.items.front()) document += ',';
-    put_item(document, listed, values);
+    put_item(document, listed, values, listing.keys_only);
   }
   document += listing.more ? "],\"more\":true" : "],\"more\":false";
   if (listing.more) {
@@ -68,7 +69,7 @@ std::string listing_lines(const kv::Listing& listing, bool values) {
   std::string lines;
   lines.reserve(size_of(listing));
   for (const kv::Listed& listed : listing.items) {
-    put_item(lines, listed, values);
+    put_item(lines, listed, values, listing.keys_only);
     lines += '\n';
   }
   return lines;

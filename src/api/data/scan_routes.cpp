@@ -121,9 +121,7 @@ Checked<OpenedList> open_list(const Call& call) {
                     std::move(first)};
 }
 
-}  // namespace
-
-Task<HttpResponse> list_keys(Call call) {
+Task<HttpResponse> list_response(Call call) {
   Checked<OpenedList> list = open_list(call);
   if (!list) co_return problem_response(list.error(), call.asked);
   if (list->first.lines) {
@@ -143,6 +141,21 @@ Task<HttpResponse> list_keys(Call call) {
   vary_by_accept(response);
   call.unsent.count(response, call.asked);
   co_return response;
+}
+
+Task<HttpResponse> typed_list_response(Call call, cluster::BucketType type) {
+  HttpResponse response = co_await list_response(std::move(call));
+  if (response.status != 401 && response.status != 403)
+    response.set("Ouro-Type", cluster::name(type));
+  co_return response;
+}
+
+}  // namespace
+
+Task<HttpResponse> list_keys(Call call) {
+  const cluster::BucketType type = call.services.metadata.view()->bucket(call.name.bucket).type;
+  if (type == cluster::BucketType::value) return list_response(std::move(call));
+  return typed_list_response(std::move(call), type);
 }
 
 Task<HttpResponse> add_value(Call call) {

@@ -12,6 +12,7 @@ const char* name_of(const kv::ChangeEvent& event) { return event.exists ? "put" 
 
 void put_change(Json& data, const kv::ChangeEvent& event) {
   put_bytes(data, "key", event.key);
+  if (event.member) put_bytes(data, "member", *event.member);
   if (event.exists) data["etag"] = event.etag;
   if (event.siblings > 1) data["siblings"] = event.siblings;
   if (!event.context.empty()) data["context"] = event.context;

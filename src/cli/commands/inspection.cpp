@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <cctype>
+#include <optional>
 
 namespace ouro::cli {
 namespace {
@@ -91,6 +92,7 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
   struct Name {
     Reach reach;
     std::string bucket, key;
+    std::optional<std::string> member;
   };
   add_bundle(debug, chosen);
   const auto name = std::make_shared<Name>();
@@ -99,10 +101,14 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
                   "  ouro debug key cities lisbon");
   key.add_option("BUCKET", name->bucket)->required();
   key.add_option("KEY", name->key)->required();
+  key.add_option_function<std::string>(
+      "--member", [name](const std::string& member) { name->member = member; },
+      "In a set bucket, the member to show");
   add_reach(key, name->reach);
   on_chosen(key, chosen, [name] {
-    const std::string target = "/v1/debug/key/" + percent_encode(name->bucket, false) + "/" +
-                               percent_encode(name->key, true);
+    std::string target = "/v1/debug/key/" + percent_encode(name->bucket, false) + "/" +
+                         percent_encode(name->key, true);
+    if (name->member) target += "?member=" + percent_encode(*name->member, false);
     return ask_and_print(name->reach, {"GET", target}, key_text);
   });
   add_document(debug, chosen, "slow", "Show the slowest requests", "/v1/slow",

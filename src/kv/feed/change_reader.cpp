@@ -9,6 +9,7 @@
 #include "kv/scan/list_items.hpp"
 #include "kv/scan/resume_position.hpp"
 #include "kv/storage/transfer_scan.hpp"
+#include "kv/types/rendered.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 
@@ -22,6 +23,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t asked_at_once = 64;
 constexpr std::uint32_t keys_at_once = 1000;
+constexpr std::size_t composites_at_once = 128;  // each may have a thousand entries
 // How long a replica may be away that could name what the others have trimmed.
 constexpr Duration lost_time = 10s;
 
@@ -52,7 +54,7 @@ bool ChangeReader::refresh_view() {
   if (view == view_) return true;
   const cluster::BucketProperties& bucket = view->bucket(bucket_);
   if (!bucket.watch || bucket.generation != properties().generation ||
-      bucket.family() != properties().family() ||
+      bucket.family() != properties().family() || bucket.type != properties().type ||
       view->ring().arc_count() != view_->ring().arc_count())
     return false;
   view_ = std::move(view);
@@ -209,29 +211,48 @@ Task<void> ChangeReader::read_keys(Round round) {
   const Instant deadline = context_.now() + feed_silence_max;
   const LoopSemaphore::Permit permit =
       co_await context_.reads.acquire(context_.clock(), 1, deadline);
-  Outcome<MergedArc> looked = Failure();
-  if (permit.granted()) {
+  std::optional<std::vector<KeyChange>> changes;
+  if (permit.granted()) changes = co_await look_up(round, deadline);
+  arcs_.at(round.arc).reading = false;
+  if (!changes) co_return note_failure(round.arc);
+  finish(std::move(round), *std::move(changes));
+}
+
+// The present states of the round's keys; nothing if they cannot be read.
+Task<std::optional<std::vector<KeyChange>>> ChangeReader::look_up(Round& round, Instant deadline) {
+  const bool composite = is_composite(properties().type);
+  const std::size_t at_once = composite ? composites_at_once : round.wanted.size();
+  ArcReader reader({context_.with, context_.pages}, 0);
+  std::vector<KeyChange> changes;
+  for (auto next = round.wanted.begin(); next != round.wanted.end();) {
     LookOrder order;
     order.n = properties().family();
     order.arc = round.arc;
-    for (const auto& [data_key, dots] : round.wanted) order.data_keys.push_back(data_key);
-    ArcReader reader({context_.with, context_.pages}, 0);
-    looked = co_await reader.look(view_, std::move(order), deadline);
+    order.records = etag_needs_records(properties().type);
+    auto last = next;
+    for (; last != round.wanted.end() && order.data_keys.size() < at_once; ++last)
+      order.data_keys.push_back(last->first);
+    Outcome<MergedArc> looked = co_await reader.look(view_, std::move(order), deadline);
+    if (!looked) co_return std::nullopt;
+    for (auto found = looked->keys.begin(); next != last; ++next) {
+      auto& [data_key, dots] = *next;
+      MergedKey key;
+      if (found != looked->keys.end() && found->data_key == data_key)
+        key = std::move(*found++);
+      else
+        key.data_key = data_key;
+      if (composite) {
+        // The round may have ended among the dots of one write. This event covers the others too.
+        DotSet live;
+        for (const PageValue& entry : key.live) live.add(entry.dot);
+        dots.add(live.intersection(looked->common).difference(*arcs_.at(round.arc).told));
+        round.agreed.told.add(dots);
+      }
+      changes.push_back(change_of(std::move(key), looked->seen));
+      changes.back().dots = std::move(dots);
+    }
   }
-  arcs_.at(round.arc).reading = false;
-  if (!looked) co_return note_failure(round.arc);
-  std::vector<KeyChange> changes;
-  auto found = looked->keys.begin();
-  for (auto& [data_key, dots] : round.wanted) {
-    MergedKey key;
-    if (found != looked->keys.end() && found->data_key == data_key)
-      key = std::move(*found++);
-    else
-      key.data_key = data_key;
-    changes.push_back(change_of(std::move(key), looked->seen));
-    changes.back().dots = std::move(dots);
-  }
-  finish(std::move(round), std::move(changes));
+  co_return changes;
 }
 
 void ChangeReader::finish(Round round, std::vector<KeyChange> changes) {
@@ -272,6 +293,7 @@ Task<void> ChangeReader::list_some() {
   order.generation = properties().generation;
   order.filter.prefix = prefix_;
   order.keys = keys_at_once;
+  order.records = etag_needs_records(properties().type);
   order.start = arcs_.at(first).position;
   for (auto arc = unlisted_.begin(); arc != unlisted_.end() && order.arcs.size() < asked_at_once;)
     order.arcs.push_back(*arc++);
@@ -335,11 +357,18 @@ KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
     live.add(value.dot);
     change.value_bytes += value.size;
   }
+  const WallTime wall = context_.clock().wall();
+  if (const cluster::BucketType type = properties().type; type != cluster::BucketType::value) {
+    std::optional<std::string> etag = typed_etag(key.live, type, wall);
+    event.exists = etag.has_value();
+    event.siblings = event.exists ? 1 : 0;
+    if (etag) event.etag = *std::move(etag);
+    return change;
+  }
   DotSet context = seen;
   context.add(key.rest);
   context.add(live);
   event.context = encode_context(hash64(key.data_key), client_context(context, live));
-  const WallTime wall = context_.clock().wall();
   const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
   event.exists = item.has_value();
   if (!item) return change;

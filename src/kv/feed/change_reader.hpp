@@ -76,7 +76,7 @@ class ChangeReader {
 
   const std::shared_ptr<const cluster::View>& view() const { return view_; }
   /// Adopts the newest view. False, and the view stays, if the clocks mean nothing in it: the arcs
-  /// were split, or the bucket was dropped, is not watched any more or has another family.
+  /// were split, or the bucket was dropped, is not watched any more or has another family or type.
   bool refresh_view();
 
   /// Reports the writes that are not in `told`. If that is null, the arc's keys are listed first.
@@ -138,6 +138,7 @@ class ChangeReader {
   std::optional<Round> round_of(ring::Arc arc, const std::vector<ArcNews>& answers,
                                 std::size_t replicas) const;
   Task<void> read_keys(Round round);
+  Task<std::optional<std::vector<KeyChange>>> look_up(Round& round, Instant deadline);
   void finish(Round round, std::vector<KeyChange> changes);
   bool settle_lost(Arc& arc, const Round& round) const;
   void take_page(MergedArc page, const KeyFilter& filter);

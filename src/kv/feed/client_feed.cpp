@@ -2,6 +2,7 @@
 
 #include "kv/model/failure.hpp"
 #include "kv/replica/log_retention.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 
@@ -39,6 +40,27 @@ ChangeEvent event_with_values(std::string key, Found found) {
   return event;
 }
 
+/// In a set bucket the prefix applies to the names of the sets, and members have no values.
+Watch watch_of_stored_keys(const Watch& request, cluster::BucketType type) {
+  Watch stored{request.bucket, request.prefix, {}, {}, request.brief, request.values};
+  if (type != cluster::BucketType::set) return stored;
+  stored.prefix.clear();
+  append_escaped(stored.prefix, request.prefix);
+  stored.values = false;
+  return stored;
+}
+
+/// Drops the events of other keys, which the bucket had before it had this type.
+void name_members(std::vector<ChangeEvent>& events) {
+  for (ChangeEvent& event : events) {
+    std::optional<SetMember> parts = split_member_key(event.key);
+    if (!parts) continue;
+    event.key = std::move(parts->set);
+    event.member = std::move(parts->member);
+  }
+  std::erase_if(events, [](const ChangeEvent& event) { return !event.member; });
+}
+
 std::size_t value_bytes_of(const Found& found) {
   std::size_t bytes = 0;
   for (const FoundValue& each : found.values)
@@ -53,20 +75,21 @@ Task<void> store_found(Task<Outcome<Found>> reading, Outcome<Found>& result) {
 }  // namespace
 
 ClientFeed::ClientFeed(FeedContext& context, Coordinator& coordinator, const Watch& request,
-                       std::uint64_t generation)
+                       const cluster::BucketProperties& bucket)
     : context_(context),
-      request_{request.bucket, request.prefix, {}, {}, request.brief, request.values},
-      generation_(generation),
+      request_(watch_of_stored_keys(request, bucket.type)),
+      prefix_(request.prefix),
+      generation_(bucket.generation),
+      type_(bucket.type),
       timer_(context.clock().make_timer()),
       issuer_(context.with, coordinator, request.bucket, request.prefix) {}
 
 // The only arc of the watch, if its prefix names a partition.
 std::optional<ring::Arc> ClientFeed::partition_in(const cluster::View& view) const {
-  const std::string& delimiter = view.bucket(request_.bucket).placement;
-  if (delimiter.empty() || request_.prefix.find(delimiter) == std::string::npos)
+  const cluster::BucketProperties& bucket = view.bucket(request_.bucket);
+  if (bucket.placement.empty() || prefix_.find(bucket.placement) == std::string::npos)
     return std::nullopt;
-  return view.arc_of(ring::token_of(view.hash_seed(), request_.bucket,
-                                    ring::placement_part(request_.prefix, delimiter)));
+  return view.arc_of(token_of_key(view.hash_seed(), request_.bucket, bucket, request_.prefix));
 }
 
 std::vector<ring::Arc> ClientFeed::arcs_in(const cluster::View& view) const {
@@ -167,6 +190,7 @@ Task<Changes> ClientFeed::next(Instant deadline) {
     co_await collect(deadline);
   if (!backlog_.empty()) co_await deliver_values();
   stopped_ = false;
+  if (type_ == cluster::BucketType::set) name_members(pending_.events);
   context_.with.statistics.feed_events.add(pending_.events.size());
   co_return std::exchange(pending_, Changes());
 }
@@ -309,6 +333,7 @@ std::string ClientFeed::end_of_watch(const cluster::View& view) const {
   const cluster::BucketProperties& bucket = view.bucket(request_.bucket);
   if (bucket.generation != generation_) return "the bucket was dropped";
   if (!bucket.watch) return "the bucket no longer has watch enabled";
+  if (bucket.type != type_) return "the type of the bucket was changed";
   return {};
 }
 

@@ -25,9 +25,9 @@ namespace ouro::kv {
 /// state of each when the client takes it.
 class ClientFeed final : public Feed, private ChangeSink {
  public:
-  /// `generation` is that of the bucket. Borrows `context` and `coordinator`.
+  /// Borrows `context` and `coordinator`.
   ClientFeed(FeedContext& context, Coordinator& coordinator, const Watch& request,
-             std::uint64_t generation);
+             const cluster::BucketProperties& bucket);
 
   /// The position that a client's token stands for; see CursorIssuer::resolve().
   Task<Outcome<FeedCursor>> resolve(std::string token, Instant deadline);
@@ -66,8 +66,10 @@ class ClientFeed final : public Feed, private ChangeSink {
   std::uint64_t seconds_now() const { return context_.clock().wall() / 1'000'000; }
 
   FeedContext& context_;
-  Watch request_;
+  Watch request_;             // its prefix is one of stored keys
+  const std::string prefix_;  // as the client gave it
   const std::uint64_t generation_;
+  const cluster::BucketType type_;
   std::unique_ptr<Timer> timer_;
   CursorIssuer issuer_;
   std::optional<Subscription> subscription_;  // set by begin()

@@ -38,7 +38,7 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
         "a watch with values needs feature level 3: once all nodes run this release, raise it "
         "(ouro cluster feature-level 3)");
 
-  auto feed = std::make_unique<ClientFeed>(context_, coordinator_, request, bucket.generation);
+  auto feed = std::make_unique<ClientFeed>(context_, coordinator_, request, bucket);
   std::optional<FeedCursor> from;
   if (request.since == "0") {
     from.emplace();

@@ -18,8 +18,11 @@ struct ChangeEvent {
   bool exists = true;     ///< Else it was deleted, or has expired.
   unsigned siblings = 0;  ///< Values it has at the same time.
   std::string etag;       ///< Of the newest; empty if it does not exist.
-  std::string context;    ///< For the next write of the key; covers every write that this tells of.
+  /// For the next write of the key; covers every write of this event. Empty in typed buckets.
+  std::string context;
   std::vector<FoundValue> values{};  ///< If the watch asked for them. Newest first.
+  /// In a set bucket `key` names the set, and the event is about this member.
+  std::optional<std::string> member{};
 };
 
 struct Changes {

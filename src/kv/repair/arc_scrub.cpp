@@ -2,6 +2,7 @@
 
 #include "kv/model/placed.hpp"
 #include "kv/repair/in_pieces.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -20,10 +21,14 @@ constexpr std::size_t findings_max = 20;
 /// In one comparison: a disk that lost much would fill the log with the names of its keys.
 constexpr std::size_t keys_named = 100;
 
-std::string text_of(const std::string& data_key) {
+std::string text_of(const std::string& data_key, const cluster::View& view) {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return "a malformed key";
-  return std::string(key->bucket) + "/" + std::string(key->key);
+  const std::string bucket = std::string(key->bucket) + "/";
+  if (view.bucket(key->bucket, key->generation).type == cluster::BucketType::set)
+    if (const std::optional<SetMember> parts = split_member_key(key->key))
+      return bucket + parts->set + " (member " + parts->member + ")";
+  return bucket + std::string(key->key);
 }
 
 /// Of the same state as the objects: what is settled by now may not have been then.
@@ -238,7 +243,7 @@ void ArcScrub::report(ArcId arc, NodeId other, const Differences& differences) {
   const std::string where =
       " different on this node and on " + (node != nullptr ? node->name : "a removed node");
   for (const std::string& key : differences.keys)
-    tell(text_of(key) + " is" + where +
+    tell(text_of(key, *view) + " is" + where +
          ", although both have seen the same writes: compare the two copies (/v1/debug/key) and "
          "write the correct value again");
   const std::uint64_t more = differences.count - differences.keys.size();

@@ -127,6 +127,7 @@ Task<Outcome<KeyReport>> Examiner::examine(KeyName name, Instant deadline) {
   report.arc = placed->arc;
   report.epoch = placed->view->epoch();
   report.conflicts = placed->bucket->conflicts;
+  report.type = placed->bucket->type;
   report.now = with_.time();
   report.r = static_cast<unsigned>(quorum_size(placed->bucket->r, placed->replicas.reads.size()));
   for (const NodeId node : placed->replicas.reads) report.copies.push_back(not_heard(node, true));

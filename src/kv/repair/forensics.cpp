@@ -2,6 +2,7 @@
 
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -74,6 +75,10 @@ std::string why(const KeyReport& report, bool undelivered) {
     return of + std::to_string(copies.stale) +
            " of them missed a write or still have a superseded value: a read merges the copies and "
            "repairs the stale ones";
+  if (report.value)
+    return of + "they agree on " +
+           (is_composite(report.type) ? "the entries of the " + std::string(name(report.type))
+                                      : std::string("the member"));
   if (report.answer.empty()) return of + why_empty(report, copies);
   if (report.answer.size() > 1)
     return of + "they agree on " + std::to_string(report.answer.size()) +
@@ -105,11 +110,17 @@ void explain(KeyReport& report) {
   report.answer.clear();
   report.lost.clear();
   const std::vector<Sibling>& live = merged.answer().live;
-  for (const Sibling* sibling : shown(live, report.conflicts, report.now))
-    report.answer.push_back(sibling->dot);
-  for (const Sibling* sibling : shown(live, cluster::Conflicts::siblings, report.now))
-    if (std::ranges::find(report.answer, sibling->dot) == report.answer.end())
-      report.lost.push_back(sibling->dot);
+  if (report.type == cluster::BucketType::value) {
+    for (const Sibling* sibling : shown(live, report.conflicts, report.now))
+      report.answer.push_back(sibling->dot);
+    for (const Sibling* sibling : shown(live, cluster::Conflicts::siblings, report.now))
+      if (std::ranges::find(report.answer, sibling->dot) == report.answer.end())
+        report.lost.push_back(sibling->dot);
+  } else {
+    report.value = rendered(live, report.now);
+  }
+  if (is_composite(report.type))
+    for (KeyCopy& copy : report.copies) copy.value = rendered(copy.object.live, report.now);
   report.why = why(report, of_all != of_replicas);
 }
 

@@ -52,6 +52,7 @@ struct KeyCopy {
   DotSet context;      ///< All that it has seen or knows to be dead.
   bool stale = false;  ///< A replica's that is not what all copies together make.
   KeyNotes notes;
+  std::optional<FoundValue> value{};  ///< Of a document or counter: this copy, rendered.
 };
 
 struct KeyReport {
@@ -68,6 +69,9 @@ struct KeyReport {
   /// Where the last writer wins: of those that lost against it and are still there, latest first.
   std::vector<Dot> lost;
   std::string why;  ///< A sentence.
+  cluster::BucketType type = cluster::BucketType::value;
+  /// In a typed bucket, what a reader of all copies would get. `answer` and `lost` are then empty.
+  std::optional<FoundValue> value{};
 };
 
 /// Merges the copies, as far as nodes answered, into `answer`, and says which are stale and why.

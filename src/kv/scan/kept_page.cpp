@@ -39,7 +39,7 @@ PageKey kept_key(const std::string& data_key, Kept kept, const PageOrder& order)
   // All that the frames did away with is dead for this key, whoever still has it.
   kept.object.rest.add(kept.seen);
   kept.object.rest.subtract(live_dots(kept.object));
-  return page_key(data_key, std::move(kept.object), order.values, order.whole);
+  return page_key(data_key, std::move(kept.object), order);
 }
 
 /// The nodes for which there are hints, with one seek each.

@@ -25,6 +25,8 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
   order.end = smaller_end(filter.end, prefix_end(filter.prefix));
   order.values = request.values;
   order.backwards = request.reverse;
+  order.records = is_composite(run.bucket.type);
+  order.first_members = run.lists_sets();
   std::vector<ListItem> items;
   bool more = order.end.empty() || order.start < order.end;
   bool late = false;
@@ -34,8 +36,10 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
     if (!read) co_return Outcome<Listing>(read.error());
     if (!*read) co_return std::nullopt;
     ToldNames& told = **read;
-    if (order.backwards) std::ranges::reverse(told.names);
-    auto failure = co_await take_names(run, told, items);
+    if (order.backwards && !order.first_members) std::ranges::reverse(told.names);
+    Task<std::optional<Failure>> taking =
+        order.first_members ? take_set_names(run, told, items) : take_names(run, told, items);
+    auto failure = co_await std::move(taking);
     if (failure) co_return Outcome<Listing>(std::move(*failure));
     more = !told.end.empty();
     (order.backwards ? order.end : order.start) = std::move(told.end);
@@ -62,6 +66,12 @@ Task<std::optional<Failure>> ListPath::take_names(Run& run, ToldNames& told,
     if (!name.agreed) {
       items.emplace_back().listed.key = std::move(name.key.name);
       doubtful.push_back(&items.back().listed);
+    } else if (run.is_typed()) {
+      ListItem item;
+      item.listed.key = std::move(name.key.name);
+      if (auto failure =
+              run.take_rendered(std::move(item), name.key.live, run.request.values, items))
+        co_return failure;
     } else {
       std::optional<Listed> listed = listed_of(std::move(name.key.name), std::move(name.key.live),
                                                run.bucket.conflicts, run.now);

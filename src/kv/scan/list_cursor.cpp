@@ -15,6 +15,7 @@ std::uint32_t name_of(const List& request) {
   std::string bytes(1, request.reverse ? 1 : 0);
   for (const std::string* part : {&request.bucket, &request.prefix, &request.start, &request.end})
     put_sized(bytes, *part);
+  if (request.set) put_sized(bytes, *request.set);
   return cursor_hash(bytes, lists);
 }
 

@@ -1,6 +1,7 @@
 #include "kv/scan/list_items.hpp"
 
 #include "kv/model/storage_key.hpp"
+#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -35,6 +36,41 @@ std::optional<ListItem> list_item(MergedKey key, cluster::Conflicts conflicts, W
   auto item = listed_of(std::string(name->key), std::move(key.live), conflicts, now);
   if (!item) return std::nullopt;
   return ListItem{std::move(key.data_key), std::move(*item)};
+}
+
+Result<std::optional<FoundValue>> rendered_records(const std::vector<PageValue>& records,
+                                                   WallTime now) {
+  std::vector<Sibling> live;
+  live.reserve(records.size());
+  for (const PageValue& record : records) {
+    Result<Object> object = decode_record(record.value);
+    if (!object) return object.error();
+    for (Sibling& entry : object->live) live.push_back(std::move(entry));
+  }
+  return rendered(live, now);
+}
+
+std::optional<std::string> typed_etag(const std::vector<PageValue>& live, cluster::BucketType type,
+                                      WallTime now) {
+  if (etag_needs_records(type)) {
+    Result<std::optional<FoundValue>> counter = rendered_records(live, now);
+    if (!counter) return std::string();
+    if (!*counter) return std::nullopt;
+    return std::move((*counter)->etag);
+  }
+  std::vector<Sibling> entries;
+  for (const PageValue& value : live) {
+    Sibling entry;
+    entry.dot = value.dot;
+    entry.stamp = value.stamp;
+    entry.expires = value.expires;
+    if (!expired(entry, now)) entries.push_back(std::move(entry));
+  }
+  if (entries.empty()) return std::nullopt;
+  if (type == cluster::BucketType::document) return composite_etag(entries, now);
+  std::optional<FoundValue> member = rendered(entries, now);
+  if (!member) return std::nullopt;
+  return std::move(member->etag);
 }
 
 bool too_many_to_sort(std::size_t keys, std::size_t seen, std::size_t all) {

@@ -6,7 +6,9 @@
 #include "kv/model/placed.hpp"
 #include "kv/scan/list_run.hpp"
 #include "kv/scan/resume_position.hpp"
+#include "kv/scan/set_terms.hpp"
 #include "kv/storage/transfer_scan.hpp"
+#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -40,6 +42,13 @@ Failure too_many_keys() {
 Failure too_busy() {
   return local_failure(
       {ErrorCode::busy, "too many scans are in progress on this node: try again later"});
+}
+
+Failure has_no_sets(const std::string& bucket) {
+  Failure failure;
+  failure.code = FailureCode::wrong_type;
+  failure.detail = "bucket " + bucket + " does not have type=set, so its keys have no members";
+  return failure;
 }
 
 Failure dropped() {
@@ -119,6 +128,10 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
           bucket,
           ArcReader(parts_, request.r, request.partial, request.kept),
           {request.prefix, request.start, request.end}};
+  if (run.in_set_bucket())
+    run.filter = stored_filter(request);
+  else if (request.set)
+    co_return has_no_sets(request.bucket);
   run.now = parts_.with.time();
   run.enough = clock.now() + (request.deadline - clock.now()) / 3;
   bool by_token = request.order == ListOrder::token;
@@ -129,16 +142,17 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
     if (cursor->generation != bucket.generation) co_return dropped();
     run.first = false;
     by_token = !cursor->by_key;
+    if (run.in_set_bucket()) cursor->position = stored_position(request, *cursor);
     // A client can forge a cursor, so it may only narrow the range that was authorized.
     if (by_token)
       walk.position = run.began = std::move(cursor->position);
     else if (request.reverse)
-      run.filter.end = smaller_end(request.end, cursor->position);
+      run.filter.end = smaller_end(run.filter.end, cursor->position);
     else
-      run.filter.start = std::max(request.start, cursor->position);
+      run.filter.start = std::max(run.filter.start, cursor->position);
   }
   const std::string& delimiter = bucket.placement;
-  if (!delimiter.empty() && request.prefix.find(delimiter) != std::string::npos)
+  if (request.set || (!delimiter.empty() && request.prefix.find(delimiter) != std::string::npos))
     co_return co_await in_partition(run);
   run.sorts = !by_token;
   if (run.sorts && !request.partial) {
@@ -153,8 +167,7 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
 Task<Outcome<Listing>> ListPath::in_partition(Run& run) {
   const KeyFilter& filter = run.filter;
   const ring::Token token =
-      ring::token_of(run.view->hash_seed(), run.request.bucket,
-                     ring::placement_part(filter.prefix, run.bucket.placement));
+      token_of_key(run.view->hash_seed(), run.request.bucket, run.bucket, filter.prefix);
   const std::string all = data_key_prefix(token, run.request.bucket, run.bucket.generation);
   const std::string key_end = smaller_end(filter.end, prefix_end(filter.prefix));
   PageOrder order = run.order();
@@ -165,22 +178,34 @@ Task<Outcome<Listing>> ListPath::in_partition(Run& run) {
   order.backwards = run.request.reverse;
   std::vector<ListItem> items;
   bool more = order.start < order.end;
-  while (more && !run.full(items)) {
-    order.keys = static_cast<std::uint32_t>(run.request.limit + 1 - items.size());
+  bool late = false;
+  std::uint32_t least = 0;
+  while (more && !late && !run.full(items)) {
+    order.keys = std::max(static_cast<std::uint32_t>(run.request.limit + 1 - items.size()), least);
     auto read = co_await run.reader.read(run.view, order, run.request.deadline);
     if (!read) co_return read.error();
     MergedArc& arc = read->front();
     parts_.with.statistics.scanned_keys.add(arc.keys.size());
-    if (order.backwards) std::ranges::reverse(arc.keys);
-    run.take(arc.keys, items);
+    if (run.is_plain()) {
+      if (order.backwards) std::ranges::reverse(arc.keys);
+      run.take(arc.keys, items);
+    } else {
+      auto failure = co_await take_typed(run, arc, order.backwards, items);
+      if (failure) co_return std::move(*failure);
+    }
     more = !arc.end.empty();
     (order.backwards ? order.end : order.start) = arc.end;
+    if (!run.is_typed()) continue;
+    // Removed members and deleted counters leave rows for a while, and may be many in succession.
+    least = larger_read(least);
+    late = parts_.with.loop.clock().now() >= run.enough;
   }
   Listing listing;
   listing.partition = listing.by_key = true;
   std::string rest;
-  if (more && order.backwards) rest = items.back().listed.key;
-  if (more && !order.backwards) rest = order.start.substr(std::min(all.size(), order.start.size()));
+  const std::string& stop = order.backwards ? order.end : order.start;
+  if (more) rest = stop.substr(std::min(all.size(), stop.size()));
+  if (more && order.backwards && !run.is_typed()) rest = items.back().listed.key;
   co_return co_await finish(run, std::move(items), std::move(listing), std::move(rest));
 }
 
@@ -244,11 +269,24 @@ Task<std::optional<Failure>> ListPath::step(Run& run, Walk& walk, std::vector<Li
   const std::size_t asked = order.arcs.size();
   auto read = co_await run.reader.read(run.view, std::move(order), run.request.deadline);
   if (!read) co_return read.error();
+  const std::size_t before = items.size();
+  std::size_t taken = 0;
   for (MergedArc& arc : *read) {
+    ++taken;
     parts_.with.statistics.scanned_keys.add(arc.keys.size());
-    run.take(arc.keys, items);
+    if (run.is_plain()) {
+      run.take(arc.keys, items);
+      continue;
+    }
+    auto failure = co_await take_typed(run, arc, false, items);
+    if (failure) {
+      items.resize(before);  // the walk has not passed them
+      co_return failure;
+    }
+    const bool late = run.lists_sets() && parts_.with.loop.clock().now() >= run.enough;
+    if (!arc.end.empty() || (late && !run.sorts)) break;
   }
-  walk.go_on(read->back(), read->size(), asked, run.view->ring().arc_count());
+  walk.go_on((*read)[taken - 1], taken, asked, run.view->ring().arc_count());
   co_return std::nullopt;
 }
 
@@ -270,9 +308,14 @@ Task<Outcome<Listing>> ListPath::finish(Run& run, std::vector<ListItem> items, L
   }
   listing.more = !cursor.position.empty();
   listing.partial = run.reader.made_do();
+  if (run.in_set_bucket())
+    cursor.position = issued_position(run.request, std::move(cursor.position));
   if (listing.more) listing.cursor = encode_cursor(cursor, run.request);
   for (std::size_t i = 0; i < count; ++i) listing.items.push_back(std::move(items[i].listed));
-  if (run.request.values) {
+  if (run.in_set_bucket()) {
+    name_items(run.request, listing.items);
+    listing.keys_only = run.lists_sets();
+  } else if (run.request.values) {
     auto failure = co_await fetch_values(run.request, listing.items);
     if (failure) co_return std::move(*failure);
   }

@@ -8,6 +8,7 @@
 #include "kv/scan/list_items.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/name_reader.hpp"
+#include "kv/scan/set_rows.hpp"
 #include "runtime/semaphore.hpp"
 
 #include <optional>
@@ -56,6 +57,15 @@ class ListPath final : public Lister {
   Task<std::optional<Failure>> fetch_all(const List& request, const std::vector<Listed*>& items,
                                          std::size_t room);
   Task<void> fetch(const List& request, Listed& item, Fetched& all);
+
+  Task<std::optional<Failure>> take_typed(Run& run, MergedArc& arc, bool backwards,
+                                          std::vector<ListItem>& items);
+  Task<std::optional<Failure>> take_set_names(Run& run, ToldNames& told,
+                                              std::vector<ListItem>& items);
+  Task<std::optional<Failure>> take_sets(Run& run, const SetRows& layout, SetCandidates& found,
+                                         bool backwards, std::vector<ListItem>& items);
+  Task<void> probe_set(Run& run, std::string prefix, SetCandidate& set,
+                       std::optional<Failure>& failure);
 
   ArcReader::Parts parts_;
   Coordinator& coordinator_;  // of single keys

@@ -2,7 +2,9 @@
 #pragma once
 
 #include "kv/scan/list_path.hpp"
+#include "kv/types/rendered.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -17,7 +19,13 @@ inline const std::string& smaller_end(const std::string& a, const std::string& b
   return a.empty() || (!b.empty() && b < a) ? b : a;
 }
 
-/// One page in the making.
+/// The size of the next read when one of `keys` keys found too few live ones.
+inline std::uint32_t larger_read(std::uint32_t keys) {
+  return std::clamp<std::uint32_t>(4 * keys, 16, list_limit_max);
+}
+
+/// One page in the making. In a set bucket, the filter and the items have stored keys until the
+/// page is finished.
 struct ListPath::Run {
   const List& request;
   std::shared_ptr<const cluster::View> view;
@@ -31,6 +39,12 @@ struct ListPath::Run {
   std::size_t bytes = 0;  // of the values that were read
   std::string began{};    // the cursor's position, in a list by token
 
+  bool is_typed() const { return bucket.type != cluster::BucketType::value; }
+  bool in_set_bucket() const { return bucket.type == cluster::BucketType::set; }
+  bool lists_sets() const { return in_set_bucket() && !request.set; }
+  /// Whether each stored key is an item as it is, so that take() applies.
+  bool is_plain() const { return !is_typed() || request.set.has_value(); }
+
   bool full(const std::vector<ListItem>& items) const {
     return items.size() > request.limit || bytes > values_size_max;
   }
@@ -40,6 +54,8 @@ struct ListPath::Run {
     order.n = bucket.family();
     order.bucket = request.bucket;
     order.generation = bucket.generation;
+    order.records = is_composite(bucket.type);
+    order.first_members = lists_sets();
     return order;
   }
   void take(std::vector<MergedKey>& keys, std::vector<ListItem>& items) {
@@ -50,6 +66,9 @@ struct ListPath::Run {
       items.push_back(std::move(*item));
     }
   }
+  /// Completes `item`, which has its key, and adds it if the document or counter exists.
+  std::optional<Failure> take_rendered(ListItem item, const std::vector<PageValue>& records,
+                                       bool values, std::vector<ListItem>& items);
 };
 
 }  // namespace ouro::kv

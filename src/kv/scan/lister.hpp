@@ -40,6 +40,9 @@ struct List {
   /// be reached does not tell, be it stand-in or replica.
   bool kept = false;
   Instant deadline;
+  /// In a set bucket: lists the members of this set as if they were keys. Without it, such a bucket
+  /// lists the names of its sets.
+  std::optional<std::string> set{};
 };
 
 /// A key that exists.
@@ -61,13 +64,15 @@ struct Listing {
   /// other nodes keep for those that are away; but keys may be missing, and deleted ones be there
   /// still.
   bool partial = false;
+  bool keys_only = false;  ///< The items are the names of sets, and have nothing but their key.
 };
 
 /// Lists for the clients of one event loop; for use on that loop only.
 ///
 /// A key that exists from the first page to the last is listed at least once, whatever happens to
 /// nodes and ring meanwhile; and only once if nothing does. Failures: invalid_argument,
-/// quorum_not_met, timeout, overloaded; cursor_too_old when the bucket was dropped since.
+/// quorum_not_met, timeout, overloaded; cursor_too_old when the bucket was dropped since;
+/// wrong_type for List::set in another type of bucket.
 class Lister {
  public:
   virtual ~Lister() = default;

@@ -48,7 +48,9 @@ struct NameOrder {
   std::string end;         ///< Before it; empty: to the last.
   std::uint32_t keys = 0;  ///< The most that are wanted, at least 1.
   bool values = false;
-  bool backwards = false;  ///< The last keys before `end`.
+  bool backwards = false;      ///< The last keys before `end`.
+  bool records = false;        ///< As in PageOrder.
+  bool first_members = false;  ///< As in PageOrder. The key is returned even if it is not live.
 };
 
 /// So many at most are read where they are asked for, and told on the foreground lane.

@@ -3,6 +3,8 @@
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
+#include "kv/scan/set_rows.hpp"
+#include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/range_bisection.hpp"
@@ -36,7 +38,10 @@ class NameRows {
         prefix_(names_prefix(order.bucket, order.generation)),
         range_{prefix_ + order.start,
                order.end.empty() ? prefix_end(prefix_) : prefix_ + order.end},
-        rows_(db.scan(names_table, range_, options)) {}
+        rows_(db.scan(names_table, range_, options)) {
+    if (order.first_members)
+      rows_ = first_members(std::move(rows_), SetRows::in_names(order.bucket, order.generation));
+  }
 
   engine::Iterator& rows() { return *rows_; }
   const engine::Range& range() const { return range_; }
@@ -66,6 +71,10 @@ class NameRows {
 NamedKey key_of(const NameOrder& order, Place place, Object object) {
   NamedKey key{std::move(place.name), place.arc, digest(object), order.full.contains(place.arc)};
   if (!key.full) return key;
+  if (order.records) {
+    key.live = page_key({}, std::move(object), true, true).live;
+    return key;
+  }
   key.live.reserve(object.live.size());
   for (Sibling& sibling : object.live) {
     if (sibling.removed) continue;
@@ -103,12 +112,13 @@ class PageMaker {
     if (const Status found = db_.get(lookups, options_); !found) return found.error();
     for (std::size_t i = 0; i < lookups.size(); ++i) {
       if (bytes_ >= limits_.bytes) return i;
-      if (!lookups[i].value) continue;  // its time was over
-      visited_ += places[i].data_key.size() + lookups[i].value->size();
-      Result<Object> object = decode_record(*lookups[i].value);
+      const auto& record = lookups[i].value;  // none if its time was over
+      if (record) visited_ += places[i].data_key.size() + record->size();
+      Result<Object> object = record ? decode_record(*record) : Result<Object>(Object());
       if (!object) return object.error();
-      // Only what it knows to be dead is left, or idempotency records.
-      if (std::ranges::all_of(object->live, &Sibling::removed)) continue;
+      // Only what it knows to be dead is left, or idempotency records. A first member is returned
+      // even so, because it stands for the members that were skipped.
+      if (std::ranges::all_of(object->live, &Sibling::removed) && !order_.first_members) continue;
       Place place{places[i].name, {}, places[i].arc};
       keys_.push_back(key_of(order_, std::move(place), std::move(*object)));
       bytes_ += size_of(keys_.back());

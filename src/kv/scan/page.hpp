@@ -45,6 +45,10 @@ struct PageOrder {
   /// For backups: each PageValue::value is an object record with that one sibling, remains are
   /// included, and `kept` returns the hints for all targets in bounded pages. Never `backwards`.
   bool whole = false;
+  /// For documents and counters: the values are as with `whole`, and are sent even without
+  /// `values`.
+  bool records = false;
+  bool first_members = false;  ///< Only the first key of each set (kv/scan/set_rows.hpp).
 };
 
 /// A live value without, or with, its bytes.
@@ -87,6 +91,7 @@ struct LookOrder {
   std::uint32_t n = 0;
   ring::Arc arc = 0;
   std::vector<std::string> data_keys;
+  bool records = false;  ///< As in PageOrder.
 };
 
 }  // namespace ouro::kv

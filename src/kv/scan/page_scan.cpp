@@ -2,6 +2,7 @@
 
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/scan/set_rows.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/range_bisection.hpp"
@@ -16,11 +17,11 @@
 namespace ouro::kv {
 namespace {
 
-Result<PageKey> page_key_of(std::string_view data_key, std::string_view record, bool values,
-                            bool whole = false) {
+Result<PageKey> page_key_of(std::string_view data_key, std::string_view record,
+                            const PageOrder& order) {
   Result<Object> object = decode_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
-  return page_key(data_key, std::move(*object), values, whole);
+  return page_key(data_key, std::move(*object), order);
 }
 
 std::size_t size_of(const PageKey& key) {
@@ -46,10 +47,13 @@ ArcSnapshot snapshot_of(engine::Db& db, const PageOrder& order) {
   return {&db, db.snapshot(), nullptr, {order.arcs.front(), order.n, order.arc_count}};
 }
 
-std::unique_ptr<engine::Iterator> scan(const ArcSnapshot& at, engine::Range range) {
+std::unique_ptr<engine::Iterator> scan(const ArcSnapshot& at, engine::Range range,
+                                       const PageOrder& order) {
   engine::ReadOptions options;
   options.snapshot = at.snapshot.get();
-  return at.db->scan(data_table, std::move(range), options);
+  std::unique_ptr<engine::Iterator> rows = at.db->scan(data_table, std::move(range), options);
+  if (!order.first_members) return rows;
+  return first_members(std::move(rows), SetRows::in_data(order.bucket, order.generation));
 }
 
 }  // namespace
@@ -71,7 +75,7 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
     const auto places = places_of(here, order.bucket, order.generation, wanted.range(arc));
     if (!places) return places.error();
     for (auto place = places->begin(); place != places->end() && told->end.empty(); ++place) {
-      const auto rows = scan(here, *place);
+      const auto rows = scan(here, *place, order);
       for (rows->seek_to_first(); rows->valid(); rows->next()) {
         if (full()) {
           told->end = rows->key();
@@ -79,7 +83,7 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
         }
         visited += rows->key().size() + rows->value().size();
         if (!wanted(rows->key())) continue;
-        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values, order.whole);
+        Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
         if (!key) return key.error();
         ++keys;
         bytes += size_of(*key);
@@ -99,7 +103,7 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
   Result<ArcPage> told = begin_arc(at);
   if (!told) return told.error();
   const engine::Range range = wanted.range(order.arcs.front());
-  const auto rows = scan(at, range);
+  const auto rows = scan(at, range, order);
   const std::string begin = begin_of_last(*rows, range, order.keys);
   Page page;
   std::deque<PageKey> last;
@@ -108,7 +112,7 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
   for (rows->seek(begin); rows->valid(); rows->next()) {
     page.visited += rows->key().size() + rows->value().size();
     if (!wanted(rows->key())) continue;
-    Result<PageKey> key = page_key_of(rows->key(), rows->value(), order.values);
+    Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
     if (!key) return key.error();
     bytes += size_of(*key);
     last.push_back(std::move(*key));
@@ -145,9 +149,11 @@ Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode) {
     if (!passed) return passed.error();
     told.passed = std::move(*passed);
   }
+  PageOrder detail;
+  detail.records = order.records;
   for (std::size_t i = 2; i < lookups.size(); ++i) {
     if (!lookups[i].value) continue;
-    Result<PageKey> key = page_key_of(lookups[i].key, *lookups[i].value, false);
+    Result<PageKey> key = page_key_of(lookups[i].key, *lookups[i].value, detail);
     if (!key) return key.error();
     told.keys.push_back(std::move(*key));
   }

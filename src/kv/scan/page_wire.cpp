@@ -20,13 +20,14 @@ void fields(auto& io, PageOrder& v) {
   io(v.epoch, at_most(v.arc_count, arcs_max), at_most(v.n, family_max), v.bucket, v.generation,
      sequence_of(v.arcs, arcs_max, at_most(arcs_max - 1)), v.start, v.end, v.filter.prefix,
      v.filter.start, v.filter.end, at_most(v.keys, page_keys_max),
-     bit_flags(v.values, v.backwards, v.kept));
+     bit_flags(v.values, v.backwards, v.kept, v.records, v.first_members));
   io.require(v.keys > 0 && !v.arcs.empty() && (!v.backwards || v.arcs.size() == 1));
   if (io.decoding) io.require(std::ranges::is_sorted(v.arcs, std::ranges::less_equal{}));
 }
 void fields(auto& io, LookOrder& v) {
   io(v.epoch, at_most(v.arc_count, arcs_max), at_most(v.n, family_max),
      at_most(v.arc, arcs_max - 1), at_most(v.data_keys, page_keys_max));
+  if (io.trailing(v.records)) io(bit_flags(v.records));
 }
 void fields(auto& io, PageKey& v) { io(v.data_key, v.rest, at_most(v.live, sibling_count_max)); }
 void fields(auto& io, ArcPage& v) {

@@ -66,4 +66,9 @@ PageKey page_key(std::string_view data_key, Object object, bool values, bool who
   return key;
 }
 
+PageKey page_key(std::string_view data_key, Object object, const PageOrder& order) {
+  return page_key(data_key, std::move(object), order.values || order.records,
+                  order.whole || order.records);
+}
+
 }  // namespace ouro::kv

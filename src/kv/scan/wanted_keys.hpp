@@ -26,5 +26,7 @@ class WantedKeys {
 
 /// As much of an object as a page tells.
 PageKey page_key(std::string_view data_key, Object object, bool values, bool whole = false);
+/// The same, with as much as `order` asks for.
+PageKey page_key(std::string_view data_key, Object object, const PageOrder& order);
 
 }  // namespace ouro::kv

@@ -1,6 +1,8 @@
 // Copies that differ although their clocks agree are found and named, never merged away.
+#include "kv/model/retries.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/types/share.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 
@@ -106,6 +108,30 @@ TEST_CASE("a difference hides none of those that come after it", "[repair]") {
   t.scheduler.run_for(1min);
   CHECK(t.names("bucket/k0000007 is different"));
   CHECK(t.names("bucket/k1000000 is different"));
+}
+
+void make_share(Sibling& sibling, CounterValue total) {
+  CounterEntry entry;
+  entry.share = Share{1, {1, 2}, {1, 3}, total};
+  entry.floors.push_back({2, {1, 1}, 7});
+  sibling.kind = EntryKind::share;
+  sibling.value = SharedBytes(encode_counter_entry(entry));
+}
+
+TEST_CASE("an expired share is no difference while only some owners have hidden it", "[repair]") {
+  Scrubbed t;
+  for (const NodeId id : Scrubbed::all) {
+    Scrubbed::spoil(t.host(id), 1, [](Sibling& sibling) {
+      make_share(sibling, 5);
+      sibling.expires = 1;
+    });
+    Scrubbed::spoil(t.host(id), 2, [](Sibling& sibling) { make_share(sibling, 5); });
+  }
+  Scrubbed::spoil(t.b(), 1, [](Sibling& sibling) { sibling = remains_of(sibling).value(); });
+  Scrubbed::spoil(t.b(), 2, [](Sibling& sibling) { make_share(sibling, 6); });
+  t.scheduler.run_for(1min);
+  CHECK_FALSE(t.names("bucket/k0000001"));
+  CHECK(t.names("bucket/k0000002"));
 }
 
 // The stamp decides who wins.

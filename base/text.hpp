@@ -22,6 +22,9 @@ std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
   return value;
 }
 
+/// True for well-formed UTF-8 (no overlong forms, no surrogates, nothing above U+10FFFF).
+bool is_utf8(std::string_view bytes);
+
 /// Two lower-case hexadecimal digits for each byte.
 std::string to_hex(std::string_view bytes);
 

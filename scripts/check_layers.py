@@ -77,7 +77,7 @@ FOLDERS = {
         "repair": KV_CORE + ("transfer", "hints"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
-        "backup": KV_CORE + ("hints", "scan", "types"),
+        "backup": KV_CORE + ("hints", "scan"),
         "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {

@@ -36,6 +36,15 @@ kv_units = {
     # Apart from their folder, where a file-local name clashes.
     'hints/hint_desk.cpp',
   ),
+  'kv_types': files(
+    'model/types/counter.cpp',
+    'model/types/document.cpp',
+    'model/types/json_value.cpp',
+    'model/types/member_key.cpp',
+    'model/types/rendered.cpp',
+    'model/types/share.cpp',
+    'model/types/typed_write.cpp',
+  ),
   'kv_replica': files(
     'replica/arc_gate.cpp',
     'replica/arc_upkeep.cpp',
@@ -82,6 +91,7 @@ kv_units = {
     'coordinator/replica_service.cpp',
     'coordinator/replicator.cpp',
     'coordinator/restored_values.cpp',
+    'coordinator/typed_orders.cpp',
     'coordinator/write_dispatcher.cpp',
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',
@@ -138,6 +148,7 @@ kv_units = {
     'scan/list_cursor.cpp',
     'scan/list_items.cpp',
     'scan/list_path.cpp',
+    'scan/list_typed.cpp',
     'scan/merge_names.cpp',
     'scan/merge_pages.cpp',
     'scan/name_reader.cpp',
@@ -148,8 +159,11 @@ kv_units = {
     'scan/page_wire.cpp',
     'scan/replica_check.cpp',
     'scan/resume_position.cpp',
+    'scan/set_rows.cpp',
+    'scan/set_terms.cpp',
     'scan/silent_arcs.cpp',
     'scan/wanted_keys.cpp',
+    'sets.cpp',
     # Apart from their folder, where a file-local name clashes.
     'repair/anti_entropy.cpp',
     'repair/canary.cpp',

@@ -45,6 +45,16 @@ struct WriteTerms {
   bool keep_ttl = false;
 };
 
+/// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
+enum class Update : std::uint8_t {
+  /// Values and documents. With WriteTerms::restored_expiry also counters, which are set to the
+  /// decimal number, and members, so that a restore need not know the type.
+  replace,
+  patch,   ///< Documents: the value is a JSON merge patch.
+  add,     ///< Counters: the value is a decimal number.
+  member,  ///< Sets: the key is a member_key(), and the value is empty.
+};
+
 struct Put {
   KeyName name;
   SharedBytes value;
@@ -57,6 +67,7 @@ struct Put {
   WriteTerms terms{};
   std::optional<std::uint64_t> ttl_seconds{};  ///< 0: never expires; default: the bucket's.
   std::string meta{};  ///< The user's own metadata, opaque here; up to meta_size_max bytes.
+  Update update = Update::replace;
 };
 
 struct Remove {
@@ -105,6 +116,7 @@ struct Written {
   unsigned replicas = 0;
   Epoch epoch = 0;
   unsigned primaries = 0;  ///< How many of those that have it are primaries; others keep hints.
+  std::string sum{};       ///< Of a counter, at the coordinator after the write, in decimal.
 };
 
 enum class FailureCode : std::uint8_t {
@@ -121,6 +133,10 @@ enum class FailureCode : std::uint8_t {
   context_required,   ///< The bucket wants a write to say what it replaces.
   key_reused,         ///< The idempotency key was used for another write.
   cursor_too_old,     ///< What the cursor points at was trimmed: begin anew.
+  wrong_type,         ///< The bucket's type does not have this operation.
+  bad_body,           ///< The value is not what the operation takes, such as a JSON object.
+  too_large,          ///< A document or a set update would exceed a limit.
+  overflow,           ///< A counter would leave the signed 64-bit range.
 };
 
 /// Why a request has no good answer, and what is known of its effect.

@@ -117,6 +117,7 @@ WriteOrder Store::order_of(Put&& request) {
   order.terms = std::move(request.terms);
   order.ttl_seconds = request.ttl_seconds;
   order.meta = std::move(request.meta);
+  order.update = request.update;
   return order;
 }
 

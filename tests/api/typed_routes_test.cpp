@@ -1,7 +1,7 @@
 // Requests for documents, counters and sets, as the coordinator and the lister receive them.
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "tests/api/bench.hpp"
 
 #include <string>

@@ -1,5 +1,5 @@
 // Scans, watches and key reports of typed buckets, as HTTP.
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "tests/api/bench.hpp"
 
 namespace ouro::api::typed_scan_routes_test {

@@ -5,6 +5,8 @@ suites += {'wire_schema': [
   files('wire_schema_test.cpp') + [wire_generator.process(wire_schema)],
   [kv, protobuf]]}
 
+suites += {'types': [files('types/counter_test.cpp', 'types/document_test.cpp'), [kv, json]]}
+
 suites += {'kv': [
   files(
     'arc_load_test.cpp',
@@ -29,6 +31,7 @@ suites += {'kv': [
     'scan/page_scan_test.cpp',
     'scan/page_source_test.cpp',
     'scan/page_wire_test.cpp',
+    'scan/set_rows_test.cpp',
     'scan/silent_arcs_test.cpp',
     'closed_boots_test.cpp',
     'context_test.cpp',

@@ -67,6 +67,7 @@ TEST_CASE("a forwarded write has the bytes of its schema") {
     if (draw.flag()) proto.set_restored_expiry(draw.number());
     proto.set_keep_ttl(draw.flag());
     proto.set_is_record(draw.flag());
+    proto.set_update(draw.below(4));
     const Result<WriteOrder> order = decode_write(received(MessageKind::write, proto));
     REQUIRE(order);
     CHECK(encode(*order).meta == proto.SerializeAsString());
@@ -87,7 +88,7 @@ TEST_CASE("the reply to a forwarded write has the bytes of its schema") {
     wire::WriteReply proto;
     proto.set_acknowledged(draw.number32());
     if (draw.flag()) {
-      proto.set_failure(1 + draw.below(12));
+      proto.set_failure(1 + draw.below(16));
       proto.set_detail(draw.text());
       proto.set_retryable(draw.flag());
       proto.set_indeterminate(draw.flag());
@@ -97,6 +98,7 @@ TEST_CASE("the reply to a forwarded write has the bytes of its schema") {
       proto.set_siblings(draw.number32());
       proto.set_context_token(draw.text());
       proto.set_etag(draw.text());
+      proto.set_sum(draw.text());
       proto.set_replicas(draw.number32());
       proto.set_epoch(draw.number());
       proto.set_primaries(draw.number32());

@@ -4,7 +4,7 @@
 #include "base/node_id.hpp"
 #include "engine/db.hpp"
 #include "kv/coordinator.hpp"
-#include "kv/types/sets.hpp"
+#include "kv/sets.hpp"
 #include "node/node.hpp"
 #include "runtime/inbox.hpp"
 #include "sim/machine.hpp"

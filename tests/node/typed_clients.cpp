@@ -3,7 +3,7 @@
 #include "base/check.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/retries.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/backup_records.hpp"
 #include "sim/run.hpp"
 #include "tests/node/clock_witness.hpp"

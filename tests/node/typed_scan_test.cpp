@@ -1,7 +1,7 @@
 // Sets, and the scans, watches and key reports of typed buckets, in a simulated cluster.
 #include "cluster/state/commands.hpp"
 #include "kv/flow/statistics.hpp"
-#include "kv/types/sets.hpp"
+#include "kv/sets.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"

@@ -1,8 +1,8 @@
 // Documents, counters and sets in a simulated cluster: partitions, restarts and topology changes.
 #include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/storage/tables.hpp"
-#include "kv/types/member_key.hpp"
 #include "sim/run.hpp"
 #include "tests/node/disk_probe.hpp"
 #include "tests/node/outcome_text.hpp"
@@ -217,6 +217,27 @@ TEST_CASE("a removal removes what its coordinator has missed", "[types]") {
     REQUIRE((type == Type::set ? t.update(owners[0], {}, {"a"}) : t.remove(owners[0], type)));
     CHECK(t.read(owners[1], type, 3) == "absent");
   }
+}
+
+TEST_CASE("a write of a document passes on a delete that only the replica it read has", "[types]") {
+  SimClusterOptions options;
+  options.hints.bytes = 0;
+  options.repair.interval = 24h;
+  Types t(options);
+  const std::vector<NodeId> owners = t.owners(Type::document);
+  const auto only_without = [&t](const std::vector<NodeId>& nodes) {
+    t.world.network().heal();
+    t.pass(4s);
+    t.isolate(nodes);
+  };
+  only_without({owners[2]});
+  REQUIRE(t.patch(owners[0], R"({"old":1})"));
+  only_without({owners[1]});
+  REQUIRE(t.remove(owners[1], Type::document, 1));
+  only_without({owners[0]});
+  REQUIRE(t.patch(owners[2], R"({"old":null,"new":2})"));
+  only_without({owners[1]});
+  CHECK(t.read(owners[0], Type::document) == R"({"new":2})");
 }
 
 TEST_CASE("100, a delete and a concurrent increment of 1 give 1", "[types][S-12]") {

@@ -1,7 +1,7 @@
 #include "tests/node/write_ledger.hpp"
 
 #include "kv/model/placed.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "sim/run.hpp"
 #include "tests/node/typed_buckets.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
-#include "kv/types/rendered.hpp"
+#include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
 #include <chrono>

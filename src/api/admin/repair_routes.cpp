@@ -3,7 +3,7 @@
 #include "api/admin/repair_json.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/text.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <chrono>

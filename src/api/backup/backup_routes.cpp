@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 

@@ -2,7 +2,7 @@
 #include "api/backup/record_transfer.hpp"
 #include "api/http/text.hpp"
 #include "base/text.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

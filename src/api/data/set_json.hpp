@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/http/problem.hpp"
-#include "kv/types/sets.hpp"
+#include "kv/sets.hpp"
 
 #include <optional>
 #include <string>

@@ -9,7 +9,7 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
-#include "kv/types/sets.hpp"
+#include "kv/sets.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -2,6 +2,8 @@
 // runtime/time_text.hpp.)
 #pragma once
 
+#include "base/text.hpp"
+
 #include "runtime/time_text.hpp"
 
 #include <array>
@@ -19,8 +21,7 @@ std::string hex16(std::uint64_t value);
 /// "10.0.0.1:7070", "[::1]:7070"
 std::string address_text(const std::string& host, std::uint16_t port);
 
-/// True for well-formed UTF-8 (no overlong forms, no surrogates, nothing above U+10FFFF).
-bool is_utf8(std::string_view bytes);
+using ouro::is_utf8;
 
 /// A decimal number without sign of at most 9 digits, or nothing.
 std::optional<unsigned> parse_number(std::string_view text);

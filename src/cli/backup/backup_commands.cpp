@@ -10,7 +10,7 @@
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "server/master_keys.hpp"
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 #include "cli/interchange/document_edit.hpp"
 
 #include "cli/interchange/record.hpp"
-#include "kv/types/json_value.hpp"
+#include "kv/model/types/json_value.hpp"
 
 #include <algorithm>
 #include <utility>

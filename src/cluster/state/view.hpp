@@ -136,8 +136,8 @@ struct Terms {
   const BucketProperties& joint;  ///< Whose quorums Replicas::joint needs.
 };
 
-/// The name under which one boot keeps its shares of counters (kv/types/counter.hpp). A slot gets a
-/// new holder only after the previous one was closed, so slots are as few as unclosed boots.
+/// The name under which one boot keeps its shares of counters (kv/model/types/counter.hpp). A slot
+/// gets a new holder only after the previous one was closed, so slots are as few as unclosed boots.
 struct CounterSlot {
   std::uint32_t number = 0;
   NodeId node{};  ///< The holder.

@@ -5,9 +5,9 @@
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/model/types/rendered.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/merge_pages.hpp"
-#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <utility>

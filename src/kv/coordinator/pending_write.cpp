@@ -5,6 +5,7 @@
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/types/typed_write.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -139,11 +140,13 @@ Outcome<Written> PendingWrite::tally_outcome() const {
   Written written;
   written.existed = local.existed;
   written.siblings = static_cast<unsigned>(local.siblings);
-  written.context =
-      fits_token(local.context)
-          ? encode_context(placed.key_hash, local.context)
-          : encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
-  if (!order.removes) written.etag = to_string(local.dot);
+  if (placed.bucket->type == cluster::BucketType::value)
+    written.context =
+        fits_token(local.context)
+            ? encode_context(placed.key_hash, local.context)
+            : encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
+  if (!order.removes) written.etag = local.typed ? local.typed->etag : to_string(local.dot);
+  if (!order.removes && local.typed) written.sum = local.typed->sum;
   written.acknowledged = static_cast<unsigned>(quorum.acknowledged());
   written.primaries = static_cast<unsigned>(quorum.primaries_acknowledged());
   written.replicas = static_cast<unsigned>(placed.replicas.writes.size());

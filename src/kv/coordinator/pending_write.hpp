@@ -71,6 +71,7 @@ struct PendingWrite {
   Placed placed;
   WriteDemands demands;
   Lookup lookup = Lookup::none;
+  std::shared_ptr<const TypedWrite> typed;  ///< For LocalWrite::typed.
   CoordinatorChoice choice;
   std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
   DotSet also_replaces;                    ///< For LocalWrite::also_replaces.

@@ -10,6 +10,7 @@
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/model/types/rendered.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
@@ -122,16 +123,27 @@ std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQu
 /// What a client is shown of `object`, for which replicas vouch with `context`.
 Found found_of(const Placed& placed, const Object& object, const DotSet& context, WallTime as_of) {
   Found found;
-  for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
-    found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
-                            date_of(*sibling), sibling->expires, sibling->meta});
-  found.context = fits_token(context)
-                      ? encode_context(placed.key_hash, context)
-                      : encode_context(placed.key_hash, client_context(context, live_dots(object)));
+  if (placed.bucket->type == cluster::BucketType::value) {
+    for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
+      found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
+                              date_of(*sibling), sibling->expires, sibling->meta});
+    found.context =
+        fits_token(context)
+            ? encode_context(placed.key_hash, context)
+            : encode_context(placed.key_hash, client_context(context, live_dots(object)));
+  } else if (std::optional<FoundValue> value = rendered(object.live, as_of)) {
+    found.values.push_back(*std::move(value));
+  }
   found.replicas = static_cast<unsigned>(placed.replicas.reads.size());
   found.epoch = placed.view->epoch();
   found.as_of = as_of;
   return found;
+}
+
+/// The entries of a typed key are no siblings.
+std::size_t siblings_in(const Placed& placed, const Object& object) {
+  const bool typed = placed.bucket->type != cluster::BucketType::value;
+  return typed ? std::min<std::size_t>(1, object.live.size()) : object.live.size();
 }
 
 // All that a replica must have heard of: what else changed since is no reason to wait for it.
@@ -353,7 +365,7 @@ class Reading {
     Found found = found_of(question_.placed, quorum_.answer(), quorum_.context(), question_.as_of);
     found.answered = static_cast<unsigned>(quorum_.answered());
     found.primaries = static_cast<unsigned>(quorum_.primaries_answered());
-    with_.statistics.siblings_per_read.record(quorum_.answer().live.size());
+    with_.statistics.siblings_per_read.record(siblings_in(question_.placed, quorum_.answer()));
     return found;
   }
 
@@ -385,7 +397,7 @@ Found found_here(const Collaborators& with, ReadQuestion& question, const DotSet
   if (second != nullptr) context.add(*second);
   Found found = found_of(question.placed, local.object, context, question.as_of);
   found.answered = found.primaries = second != nullptr ? 2 : 1;
-  with.statistics.siblings_per_read.record(local.object.live.size());
+  with.statistics.siblings_per_read.record(siblings_in(question.placed, local.object));
   return found;
 }
 

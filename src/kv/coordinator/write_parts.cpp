@@ -5,6 +5,7 @@
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
 #include <span>
@@ -43,8 +44,9 @@ LocalTerms local_terms(const WriteOrder& order, const cluster::BucketProperties&
   LocalTerms terms;
   terms.durability = on_disk(demands.durability);
   terms.conflicts = bucket.conflicts;
+  terms.type = bucket.type;
   terms.require_context = bucket.require_context;
-  terms.keep_ttl = order.terms.keep_ttl;
+  terms.keep_ttl = order.terms.keep_ttl && !is_composite(bucket.type);  // see TypedWrite
   terms.siblings_max = bucket.siblings_max;
   terms.ttl_seconds = ttl_of(order, bucket);
   terms.restored_expiry = order.terms.restored_expiry;
@@ -125,10 +127,15 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
     write.newer_values = std::move(*values);
     return write;
   }
-  if (order.removes && order.terms.idempotency_key.empty()) return write;
+  const bool is_counter = placed.bucket->type == cluster::BucketType::counter;
+  if (order.removes && order.terms.idempotency_key.empty() && !is_counter) return write;
   write.value.emplace();
   write.value->removed = order.removes;
-  write.value->content_type = order.content_type;
+  // A document has no content type, and a patch differs from a PUT of the same body.
+  if (placed.bucket->type == cluster::BucketType::value)
+    write.value->content_type = order.content_type;
+  else if (order.update == Update::patch)
+    write.value->content_type = "patch";
   write.value->value = order.value;
   write.value->meta = order.meta;
   write.value->idempotency_key = order.terms.idempotency_key;
@@ -164,7 +171,12 @@ Failure commit_failure(const Error& error, const Placed& placed, const WriteDema
   if (error.code == ErrorCode::stale_epoch || error.code == ErrorCode::unreachable)
     return stale_epoch(placed.view->epoch(), false);
   if (error.code == ErrorCode::timeout) return too_late(0, demands.w, false);
-  return local_failure(error);
+  Failure failure = local_failure(error);
+  // The key has no room for the write, which means something else for each type.
+  if (failure.code == FailureCode::too_many_siblings && is_composite(placed.bucket->type))
+    failure.code = placed.bucket->type == cluster::BucketType::counter ? FailureCode::overflow
+                                                                       : FailureCode::too_large;
+  return failure;
 }
 
 std::optional<Failure> lost_on_its_way(const Error& error) {

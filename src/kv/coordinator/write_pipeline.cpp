@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/catch_up.hpp"
+#include "kv/coordinator/typed_orders.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/hints/standing_in.hpp"
@@ -181,6 +182,12 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
   }
+  write->typed = nullptr;
+  if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
+    Outcome<std::shared_ptr<const TypedWrite>> typed = typed_write_of(order, *placed.bucket);
+    if (!typed) return write->finish(typed.error());
+    write->typed = std::move(*typed);
+  }
   if (const auto wrong = check_sizes(order, *placed.bucket)) return fail(write, *wrong);
   const Outcome<WriteDemands> demands =
       settle_terms(order.w, order.terms, *placed.bucket, placed.replicas.writes.size());
@@ -230,7 +237,8 @@ bool WritePipeline::route(const WritePtr& write) {
   check(*coordinator == with_.self || !(write->from_peer || write->repeats));  // forwarded once
   if (*coordinator == with_.self)
     local_.push_back(write);
-  else if (write->order.terms.idempotency_key.empty() && !write->order.terms.keep_ttl)
+  else if (write->order.terms.idempotency_key.empty() && !write->order.terms.keep_ttl &&
+           write->lookup != Lookup::reachable)
     forwards_.add(write, to_integer(*coordinator), writing::size_of(write->order));
   else  // its coordinator reads from other replicas first, which would delay a bundle's reply
     forwards_.add(write, to_integer(*coordinator), writing::Grouper::bytes_max);
@@ -247,9 +255,10 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
 
 /// None of the key's replicas can coordinate, so this node stands in (R11). Not for replicas that
 /// are up and full: readers ask them, and would not find the write. Nor for a write that must
-/// read from a majority of them.
+/// read from a majority of them, nor for a counter, whose own share only a replica is sure to have.
 void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failure) {
   const bool stands_in = write->demands.sloppy && !needs_majority(write->lookup) &&
+                         write->placed.bucket->type != cluster::BucketType::counter &&
                          !writing::is_stale(failure) && !writing::is_full(failure) &&
                          !write->placed.replicas.contains(with_.self);
   if (!stands_in) return fail(write, failure);
@@ -366,6 +375,7 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     local->time = time;
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
     local->also_replaces = write->also_replaces;
+    local->typed = write->typed;
     if (write->elsewhere) local->elsewhere = std::move(*std::exchange(write->elsewhere, nullptr));
     locals.push_back(std::move(*local));
     write->enter(writing::Phase::committing, write->deadline);

@@ -53,12 +53,17 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
   // The expiry is fixed with the dot, so votes would come too late. A context does not help: it
   // names the replaced values without their expiries, and may name one that only one replica has.
-  if (order.terms.keep_ttl) return Lookup::all;
+  const bool always_keeps = order.update == Update::patch || order.update == Update::add;
+  if (order.terms.keep_ttl && !always_keeps) return Lookup::all;
   // A repeated write could show strict readers a replaced value again.
   if (!order.context && is_strict_write(demands.pw, placed.replicas.writes.size()))
     return Lookup::majority;
   // An earlier attempt may have gone through another node.
   if (!order.terms.idempotency_key.empty()) return Lookup::reachable;
+  // A typed write is never repeated: that would count an increment twice, or erase fields.
+  if (const cluster::BucketType type = placed.bucket->type; type != cluster::BucketType::value)
+    return order.removes || type == cluster::BucketType::document ? Lookup::reachable
+                                                                  : Lookup::none;
   // With require_context the write was accepted because there was nothing to replace.
   const bool repeatable = !order.context && !placed.bucket->require_context;
   return repeatable && demands.w > 1 && placed.view->feature_level() >= 3 ? Lookup::votes

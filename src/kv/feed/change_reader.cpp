@@ -5,11 +5,11 @@
 #include "kv/feed/prefix_index.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/types/rendered.hpp"
 #include "kv/scan/arc_reader.hpp"
 #include "kv/scan/list_items.hpp"
 #include "kv/scan/resume_position.hpp"
 #include "kv/storage/transfer_scan.hpp"
-#include "kv/types/rendered.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 

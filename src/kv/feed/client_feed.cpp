@@ -1,8 +1,8 @@
 #include "kv/feed/client_feed.hpp"
 
 #include "kv/model/failure.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/replica/log_retention.hpp"
-#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 

@@ -52,6 +52,8 @@ class HintDesk final : public Hints {
   Task<HintReport> report() override;
   Task<Status> pause(std::optional<NodeId> target, bool paused, Instant deadline) override;
   Task<Status> sync(NodeId target, Instant deadline) override;
+  /// As sync(), but only for what this node has or keeps.
+  Task<Status> bring_level(NodeId target, Instant deadline);
 
   /// To a hint request of another node.
   Task<Message> answer(Message request, Instant deadline);
@@ -59,7 +61,6 @@ class HintDesk final : public Hints {
  private:
   Task<Status> keep_for(KeepOrder order, Instant deadline);
   Task<Status> carry_out(HintControl order, Instant deadline);
-  Task<Status> bring_level(NodeId target, Instant deadline);
   Task<Status> everywhere(HintControl order, Instant deadline);
   const Shelf& shelf(NodeId target) const;
 

@@ -36,6 +36,13 @@ struct Receipt {
   bool operator==(const Receipt&) const = default;
 };
 
+/// What the bytes of a Sibling are.
+enum class EntryKind : std::uint8_t {
+  value,  ///< A client's value.
+  field,  ///< A part of a document (kv/model/types/document.hpp).
+  share,  ///< A part of a counter (kv/model/types/counter.hpp).
+};
+
 /// One live value and the write that made it.
 struct Sibling {
   Dot dot;
@@ -50,6 +57,7 @@ struct Sibling {
   /// No value, but the remains that a delete, or the end of a value's time, leaves of writes with
   /// idempotency keys (retries.hpp). Replicas treat it like any other; nobody is shown it.
   bool removed = false;
+  EntryKind kind = EntryKind::value;
   /// How far the stamp was ahead of the time of the write, in microseconds. Stamps never go back,
   /// so they lead after a clock was corrected. 0 for small leads, and below feature level 2.
   std::uint64_t stamp_lead = 0;

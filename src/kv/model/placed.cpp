@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "cluster/state/families.hpp"
+#include "kv/model/types/member_key.hpp"
 
 #include <algorithm>
 #include <string>
@@ -13,6 +14,12 @@ namespace {
 bool is_bucket_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
          c == '_' || c == '-';
+}
+
+/// The limit applies to a set's name and a member, not to their escaped form.
+bool is_member_within_limit(std::string_view key) {
+  const std::optional<SetMember> parts = split_member_key(key);
+  return parts && parts->set.size() + parts->member.size() <= key_size_max;
 }
 
 Failure invalid(std::string detail) {
@@ -28,7 +35,7 @@ std::optional<Failure> check_name(const KeyName& name) {
     return invalid("a bucket name must have 1 to " + std::to_string(bucket_size_max) + " bytes");
   if (!std::ranges::all_of(name.bucket, is_bucket_character))
     return invalid("a bucket name may contain only letters, digits, '.', '_' and '-'");
-  if (name.key.empty() || name.key.size() > key_size_max)
+  if (name.key.empty() || (name.key.size() > key_size_max && !is_member_within_limit(name.key)))
     return invalid("a key must have 1 to " + std::to_string(key_size_max) + " bytes");
   return std::nullopt;
 }
@@ -36,8 +43,7 @@ std::optional<Failure> check_name(const KeyName& name) {
 Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name) {
   const cluster::BucketProperties& bucket = view->bucket(name.bucket);
   const unsigned family = bucket.family();
-  const ring::Token token = ring::token_of(view->hash_seed(), name.bucket,
-                                           ring::placement_part(name.key, bucket.placement));
+  const ring::Token token = token_of_key(view->hash_seed(), name.bucket, bucket, name.key);
   Placed placed;
   placed.arc = {view->arc_of(token), family, view->ring().arc_count()};
   placed.data_key = data_key({token, name.bucket, bucket.generation, name.key});

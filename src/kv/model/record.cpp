@@ -3,6 +3,8 @@
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/strict_reader.hpp"
+#include "kv/model/types/document.hpp"
+#include "kv/model/types/share.hpp"
 #include "kv/request.hpp"
 
 #include <algorithm>
@@ -16,6 +18,8 @@ namespace {
 constexpr char record_version = 2;
 /// The same with Sibling::stamp_lead. Written only for a record in which a value has one.
 constexpr char dated_record_version = 3;
+/// The same with Sibling::kind. Written only for a record with a part of a document or a counter.
+constexpr char typed_record_version = 4;
 /// In the time at which a value expires: it is what a delete left.
 constexpr std::uint64_t removed_flag = std::uint64_t{1} << 63;
 constexpr std::uint64_t head_seed = 0x6f626a656374;  // sets heads apart from other hashed bytes
@@ -44,22 +48,38 @@ Dot read_dot(StrictReader& strict) {
   return dot;
 }
 
-bool has_stamp_lead(const std::vector<Sibling>& live) {
-  return std::ranges::any_of(live, [](const Sibling& s) { return s.stamp_lead != 0; });
+/// The oldest version that can hold `live`.
+char version_for(const std::vector<Sibling>& live) {
+  char version = record_version;
+  for (const Sibling& sibling : live) {
+    if (sibling.kind != EntryKind::value) return typed_record_version;
+    if (sibling.stamp_lead != 0) version = dated_record_version;
+  }
+  return version;
 }
 
-void put_sibling(std::string& out, const Sibling& sibling, bool dated) {
+bool is_supported(char version) {
+  return version >= record_version && version <= typed_record_version;
+}
+
+bool has_valid_bytes(const Sibling& entry) {
+  if (entry.kind == EntryKind::field) return is_field_entry(entry.value);
+  return entry.kind != EntryKind::share || decode_counter_entry(entry.value).has_value();
+}
+
+void put_sibling(std::string& out, const Sibling& sibling, char version) {
   check(well_formed(sibling.dot));
   check(sibling.content_type.size() <= content_type_size_max);
   check(sibling.meta.size() <= meta_size_max);
   check(sibling.idempotency_key.size() <= idempotency_key_size_max);
   check(sibling.value.size() <= value_size_max);
-  constexpr std::size_t numbers = 10;
+  constexpr std::size_t numbers = 11;
   Writer writer(out, numbers * varint_size_max + sibling.content_type.size() + sibling.meta.size() +
                          sibling.idempotency_key.size());
   put_dot(writer, sibling.dot);
   writer.fixed(sibling.stamp.packed);
-  if (dated) writer.varint(sibling.stamp_lead);
+  if (version >= dated_record_version) writer.varint(sibling.stamp_lead);
+  if (version >= typed_record_version) writer.varint(static_cast<std::uint8_t>(sibling.kind));
   writer.varint(sibling.expires | (sibling.removed ? removed_flag : 0));
   writer.sized(sibling.content_type);
   writer.sized(sibling.meta);
@@ -107,11 +127,15 @@ bool read_receipts(Reader& reader, Object& object) {
 }
 
 /// Reads all but the value, and its size into `value_size`.
-void read_sibling(Reader& reader, StrictReader& strict, bool dated, Sibling& sibling,
+void read_sibling(Reader& reader, StrictReader& strict, char version, Sibling& sibling,
                   std::size_t& value_size) {
   sibling.dot = read_dot(strict);
   sibling.stamp.packed = reader.fixed<std::uint64_t>();
-  if (dated) sibling.stamp_lead = strict.number(sibling.stamp.microseconds());
+  if (version >= dated_record_version)
+    sibling.stamp_lead = strict.number(sibling.stamp.microseconds());
+  if (version >= typed_record_version)
+    sibling.kind =
+        static_cast<EntryKind>(strict.number(static_cast<std::uint8_t>(EntryKind::share)));
   const std::uint64_t expires = strict.number(std::numeric_limits<std::uint64_t>::max());
   sibling.expires = expires & ~removed_flag;
   sibling.removed = (expires & removed_flag) != 0;
@@ -126,7 +150,7 @@ void read_sibling(Reader& reader, StrictReader& strict, bool dated, Sibling& sib
 }
 
 /// Fills `object` from a head whose checksum was right; its values lie in `record` from `at` on.
-Status read_head(std::string_view head, const SharedBytes& record, std::size_t at, bool dated,
+Status read_head(std::string_view head, const SharedBytes& record, std::size_t at, char version,
                  Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
@@ -134,15 +158,19 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
   for (std::uint64_t i = 0; i < count; ++i) {
     std::size_t size = 0;
     Sibling& sibling = object.live.emplace_back();
-    read_sibling(reader, strict, dated, sibling, size);
+    read_sibling(reader, strict, version, sibling, size);
     if (!strict.ok()) return damaged("a value's description is malformed");
     if (i > 0 && sibling.dot <= object.live[i - 1].dot) return damaged("values are out of order");
     if (size > record.size() - at) return damaged("a value is truncated");
     sibling.value = record.part(at, size);
     at += size;
+    if (version >= typed_record_version && !has_valid_bytes(sibling))
+      return damaged("a part of a document or a counter is malformed");
   }
   if (!strict.ok()) return damaged("the number of values is malformed");
-  if (dated && !has_stamp_lead(object.live)) return damaged("version 3 without a stamp lead");
+  if (version != record_version && version != version_for(object.live))
+    return damaged(version == dated_record_version ? "version 3 without a stamp lead"
+                                                   : "version 4 with plain values only");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
   if (!read_receipts(reader, object)) return damaged("the data after the dead dots is malformed");
@@ -155,7 +183,7 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
 
 SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& rest) {
   check(live.size() <= sibling_count_max);
-  const bool dated = has_stamp_lead(live);
+  const char version = version_for(live);
   // The version, the checksum and the usual single byte of the size are filled in last.
   constexpr std::size_t checksum_at = 1, size_at = 5, front_size = 6, usual_capacity = 160;
   std::string bytes;
@@ -164,13 +192,13 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
   put_varint(bytes, live.size());
   for (std::size_t i = 0; i < live.size(); ++i) {
     check(i == 0 || live[i - 1].dot < live[i].dot);
-    put_sibling(bytes, live[i], dated);
+    put_sibling(bytes, live[i], version);
   }
   rest.encode(bytes);
   put_receipts(bytes, live);
 
   const std::string_view head = std::string_view(bytes).substr(front_size);
-  bytes.front() = dated ? dated_record_version : record_version;
+  bytes.front() = version;
   store_fixed(bytes.data() + checksum_at, checksum_of(head));
   std::string size;
   put_varint(size, head.size());
@@ -204,8 +232,7 @@ std::uint64_t last_expiry(std::string_view record) {
   const auto version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
   const std::string_view head = strict.text(record.size());
-  const bool dated = version == dated_record_version;
-  if (!strict.ok() || (version != record_version && !dated)) return 0;
+  if (!strict.ok() || !is_supported(version)) return 0;
 
   Reader parts(head);
   StrictReader strict_parts(parts);
@@ -213,7 +240,7 @@ std::uint64_t last_expiry(std::string_view record) {
   for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
     std::size_t size = 0;
     Sibling sibling;
-    read_sibling(parts, strict_parts, dated, sibling, size);
+    read_sibling(parts, strict_parts, version, sibling, size);
     if (sibling.expires == 0 || !strict_parts.ok()) return 0;
     last = std::max(last, sibling.expires);
   }
@@ -227,16 +254,15 @@ Result<Object> decode_record(const SharedBytes& record) {
   const auto version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
   if (!reader.ok()) return damaged("shorter than its fixed part");
-  const bool dated = version == dated_record_version;
-  if (version != record_version && !dated)
+  if (!is_supported(version))
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", but this build supports only versions 2 and 3"};
+                                             ", but this build supports only versions 2 to 4"};
   const std::string_view head = strict.text(record.size());
   if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
   Object object;
   const Status status =
-      read_head(head, record, record.size() - reader.rest().size(), dated, object);
+      read_head(head, record, record.size() - reader.rest().size(), version, object);
   if (!status) return status.error();
   return object;
 }

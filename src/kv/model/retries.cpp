@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/counter.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -25,19 +26,8 @@ bool stands_beside_value(const Sibling& entry) {
 
 bool is_deleted(const Sibling& entry) { return entry.removed && !stands_beside_value(entry); }
 
-Receipt receipt_of(const Sibling& value) {
-  const std::uint64_t time =
-      std::max<std::uint64_t>(value.stamp.microseconds() / second, Receipt::lapsed + 1);
-  return {hash64(value.idempotency_key), content_hash(value), value.dot,
-          static_cast<std::uint32_t>(time)};
-}
-
 std::uint64_t end_of_remains(const Sibling& value) {
   return value.removed ? value.expires : date_of(value) + remains_time;
-}
-
-bool has_lapsed(const Sibling& value, std::uint64_t now) {
-  return expired(value, now) && end_of_remains(value) <= now;
 }
 
 /// Whether `value` was written when the remains of `by` answered no retry any more. A date in the
@@ -139,10 +129,26 @@ std::uint64_t content_hash(const Sibling& value) {
   return hash64(value.value.view(), hash64(value.content_type, hash64(value.meta)));
 }
 
+Receipt receipt_of(const Sibling& value) {
+  const std::uint64_t time =
+      std::max<std::uint64_t>(value.stamp.microseconds() / second, Receipt::lapsed + 1);
+  return {hash64(value.idempotency_key), content_hash(value), value.dot,
+          static_cast<std::uint32_t>(time)};
+}
+
+bool has_lapsed(const Sibling& value, std::uint64_t now) {
+  return expired(value, now) && end_of_remains(value) <= now;
+}
+
 std::optional<Sibling> remains_of(const Sibling& value) {
   if (value.removed) return value;
-  if (value.receipts.empty() && value.idempotency_key.empty()) return std::nullopt;
+  const bool is_share = value.kind == EntryKind::share;
+  if (is_share ? !has_counter_history(value) : !has_idempotency_records(value)) return std::nullopt;
   Sibling remains;
+  if (is_share) {
+    remains.kind = value.kind;
+    remains.value = value.value;
+  }
   remains.dot = value.dot;
   remains.stamp = value.stamp;
   remains.stamp_lead = value.stamp_lead;

@@ -34,8 +34,14 @@ constexpr std::uint64_t receipt_seconds = 60;
 /// Names what a client sees of a value: its bytes, content type and metadata. 0 for a delete.
 std::uint64_t content_hash(const Sibling& value);
 
+/// The record of the write of `value`, which has an idempotency key.
+Receipt receipt_of(const Sibling& value);
+
+/// Whether `value` has ended, and its records answer no retry at `now`.
+bool has_lapsed(const Sibling& value, std::uint64_t now);
+
 /// What is left of a value that has ended, under its own dot and the same on every replica; of
-/// remains, these. Nothing if it knows of no idempotency key.
+/// remains, these. Nothing if it knows of no idempotency key, and has no floors of a counter.
 std::optional<Sibling> remains_of(const Sibling& value);
 
 /// What a delete that had `value` would have kept of it. `value` has idempotency records.

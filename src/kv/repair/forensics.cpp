@@ -2,7 +2,7 @@
 
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/types/rendered.hpp"
+#include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -4,10 +4,10 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
-#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 

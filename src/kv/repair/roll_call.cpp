@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ouro::kv {
 namespace {
@@ -18,6 +19,12 @@ constexpr int between_calls = 600;
 int rounds_to_answer(const cluster::View& view) {
   const std::size_t clocks = view.ring().arc_count() * view.families().size();
   return 5 + static_cast<int>(2 * clocks / RepairLimits().marks);
+}
+
+bool has_counters(const cluster::View& view) {
+  return std::ranges::any_of(view.parts().buckets, [](const auto& bucket) {
+    return bucket.second.type == cluster::BucketType::counter;
+  });
 }
 
 }  // namespace
@@ -64,16 +71,33 @@ bool RollCall::is_time(const cluster::View& view) const {
   });
 }
 
-Task<Status> RollCall::call(std::shared_ptr<const cluster::View> view) {
+/// Waits until `target` has all that this node has or, if it is this node, all that any member has.
+Task<Status> RollCall::level(const cluster::View& view, NodeId target) {
   const HintCollaborators& with = parts_.with;
+  if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
+  const Instant deadline = with.loop.clock().now() + rounds_to_answer(view) * parts_.round;
+  if (target == with.self) co_return co_await with.hints.sync(target, deadline);
+  co_return co_await with.hints.bring_level(target, deadline);
+}
+
+Task<Status> RollCall::call(std::shared_ptr<const cluster::View> view) {
+  const NodeId self = parts_.with.self;
   const WallTime then = parts_.horizon.time();
-  // Twice: a hint, or a left arc, may have gone to an owner that had answered already.
-  for (int turn = 0; turn < 2; ++turn) {
-    const Instant deadline = with.loop.clock().now() + rounds_to_answer(*view) * parts_.round;
-    const Status level = co_await with.hints.sync(with.self, deadline);
-    if (!level) co_return level;
-    if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
+  std::vector<NodeId> targets;
+  // An owner that lacks the delete of a counter may still continue its share, which needs the
+  // floor.
+  if (has_counters(*view)) {
+    targets.push_back(self);
+    for (const cluster::Node& node : view->nodes())
+      if (node.id != self && view->may_hold(node)) targets.push_back(node.id);
   }
+  // Twice: a hint, or a left arc, may have gone to an owner that had answered already.
+  targets.insert(targets.end(), 2, self);
+  for (const NodeId target : targets) {
+    const Status reached = co_await level(*view, target);
+    if (!reached) co_return reached;
+  }
+  if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
   parts_.horizon.heard_all(then);
   co_return co_await parts_.former_keys.move_all(std::move(view));
 }

@@ -34,6 +34,7 @@ class RollCall {
  private:
   Task<void> run();
   bool is_time(const cluster::View& view) const;
+  Task<Status> level(const cluster::View& view, NodeId target);
   Task<Status> call(std::shared_ptr<const cluster::View> view);
 
   Parts parts_;

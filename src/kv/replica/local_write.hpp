@@ -13,16 +13,21 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
 
+struct TypedResult;
+struct TypedWrite;
+
 /// What bucket and request ask of a write that must be decided where its key is at home.
 struct LocalTerms {
   engine::Durability durability = engine::Durability::disk;
   cluster::Conflicts conflicts = cluster::Conflicts::siblings;
+  cluster::BucketType type = cluster::BucketType::value;
   bool require_context = false;               ///< If the key has a value.
   bool keep_ttl = false;                      ///< As WriteTerms::keep_ttl.
   std::size_t siblings_max = 64;              ///< Values that the key may have after the write.
@@ -32,12 +37,13 @@ struct LocalTerms {
 
 /// What became of a local write.
 struct Coordinated {
-  Frame frame;     ///< For the other replicas (R5).
-  DotSet context;  ///< For the client (R8).
-  Dot dot;
+  Frame frame;                ///< For the other replicas (R5).
+  DotSet context;             ///< For the client (R8).
+  Dot dot;                    ///< The first, if the write has several; the frame names all.
   bool existed = false;       ///< A reader would have been shown a value before.
   std::size_t siblings = 0;   ///< Values that a reader is shown after it.
   SharedBytes record_head{};  ///< As AddressedFrame::record_head.
+  std::shared_ptr<const TypedResult> typed{};  ///< If LocalWrite::typed was set.
 };
 
 /// A client's write as its coordinator carries it out: a value, or none to delete. A delete that
@@ -65,6 +71,8 @@ struct LocalWrite {
   DotSet also_replaces{};
   /// Of a restore: more siblings for `value`, oldest first, with their expiry. Each gets a dot.
   std::vector<Sibling> newer_values{};
+  /// Of a document or a counter. `value` is then the request, and is not stored.
+  std::shared_ptr<const TypedWrite> typed{};
 };
 
 /// A frame from another replica, and where it belongs.

@@ -2,12 +2,14 @@
 
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/typed_write.hpp"
 #include "kv/request.hpp"
 
 #include <algorithm>
 #include <functional>
 #include <iterator>
 #include <limits>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -15,17 +17,20 @@ namespace ouro::kv {
 namespace {
 
 constexpr std::uint64_t second = 1'000'000;
+/// Dots of one key that are not durable yet. Each frame names them all, and may name 65,536.
+constexpr std::size_t pending_dots_max = 32'768;
 
 /// Remains are none of them.
 std::size_t values_of(const Object& object) {
   return static_cast<std::size_t>(std::ranges::count(object.live, false, &Sibling::removed));
 }
 
-/// As shown().size(), which allocates.
-std::size_t count_shown(const Object& object, cluster::Conflicts conflicts, std::uint64_t now) {
-  if (object.live.size() != 1) return shown(object.live, conflicts, now).size();
-  const Sibling& only = object.live.front();
-  return only.removed || expired(only, now) ? 0 : 1;
+/// How many values a reader gets. Only siblings need shown(), which allocates.
+std::size_t count_shown(const Object& object, const LocalTerms& terms, std::uint64_t now) {
+  if (object.live.size() > 1 && terms.type == cluster::BucketType::value)
+    return shown(object.live, terms.conflicts, now).size();
+  const auto visible = [now](const Sibling& entry) { return is_visible(entry, now); };
+  return std::ranges::any_of(object.live, visible) ? 1 : 0;
 }
 
 struct Extent {
@@ -89,6 +94,7 @@ Error not_registered() {
 /// that expires. A node whose stamps are far ahead leaves such a write to others.
 bool goes_by_time(const LocalWrite& write) {
   return write.terms.conflicts == cluster::Conflicts::lww || write.terms.ttl_seconds > 0 ||
+         write.terms.type == cluster::BucketType::document ||
          (write.value && !write.value->idempotency_key.empty());
 }
 
@@ -119,6 +125,13 @@ bool is_taken_over(const Object& before, const Object& after, const Frame& frame
   return after.rest.empty() &&
          std::ranges::equal(after.live, frame.live, {}, &Sibling::dot, &Sibling::dot) &&
          std::ranges::none_of(after.live, was_here);
+}
+
+const cluster::CounterSlot* slot_in(const cluster::View* view, const Actor& boot) {
+  if (view == nullptr) return nullptr;
+  const auto& slots = view->parts().counter_slots;
+  const auto slot = slots.find(boot.node);
+  return slot != slots.end() && slot->second.boot == boot.boot ? &slot->second : nullptr;
 }
 
 Error stamps_ahead() {
@@ -168,38 +181,23 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
                                        const KeyState& key, Draft& draft) {
   Coordinated result;
   ArcState& arc = state_.arcs[write.arc];
-  const cluster::Conflicts conflicts = write.terms.conflicts;
-  const TimeSpan time = *write.time;
-  const std::uint64_t now = time.earliest;
+  const std::uint64_t now = write.time->earliest;
   const DotSet passed = state_.fold_passed(arc, data_key, draft.object);
-  result.existed = count_shown(draft.object, conflicts, now) > 0;
-
-  std::optional<EarlierWrite> earlier;
-  if (write.value) earlier = find_earlier(draft.object.live, *write.value, time.steady);
-  if (earlier && !earlier->same) return reused();
-  if (earlier) {
-    result.dot = earlier->dot;
-    result.existed = result.existed || write.value->removed;  // until that delete
-    if (parts_.statistics != nullptr) parts_.statistics->retries_found.add();
-  } else {
-    if (result.existed && write.terms.require_context && !write.context) return context_missing();
-    // R1: whatever others tell of this run, no dot is minted that anybody knows.
-    arc.counter = std::max(arc.counter, arc.seen.last_counter(parts_.self));
-    draft.minted = 1 + write.newer_values.size();
-    if (counter_max - arc.counter < draft.minted) return not_registered();  // this node was removed
-    result.dot = {parts_.self, arc.counter + 1};
-    const Extent before = extent_of(draft.object);
-    replace(draft.object, draft.seen, result.dot, write);
-    if (draft.minted > 1) add_newer_values(draft, result.dot, write);
-    if (const Status room = check_room(before, extent_of(draft.object), write.terms); !room)
-      return room.error();
-    while (draft.learned.size() < draft.minted) {
-      draft.learned.push_back({parts_.self, ++arc.counter});
-      state_.note_minted(arc, draft.learned.back(), data_key);
-    }
+  result.existed = count_shown(draft.object, write.terms, now) > 0;
+  // R1: whatever others tell of this run, no dot is minted that anybody knows.
+  arc.counter = std::max(arc.counter, arc.seen.last_counter(parts_.self));
+  if (counter_max - arc.counter < sibling_count_max)
+    return not_registered();  // this node was removed
+  result.dot = {parts_.self, arc.counter + 1};
+  const Status changed =
+      write.typed ? change_typed(write, key, draft, result) : change_values(write, draft, result);
+  if (!changed) return changed.error();
+  while (draft.learned.size() < draft.minted) {
+    draft.learned.push_back({parts_.self, ++arc.counter});
+    state_.note_minted(arc, draft.learned.back(), data_key);
   }
 
-  result.siblings = count_shown(draft.object, conflicts, now);
+  result.siblings = count_shown(draft.object, write.terms, now);
   // R5: the frame may arrive although this node loses what it has not on its disk yet. So it
   // vouches for that only where it carries the effect in full: that is this key. (A part under way
   // may have changed the key without naming dots; then the frame goes out after it, and all is
@@ -216,13 +214,67 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
     result.frame.names.push_back(result.dot);
     result.frame.names.insert(result.frame.names.end(), newer.begin(), newer.end());
   }
-  result.context = context_after(draft.object, std::move(context), result.dot);
+  if (!write.typed) result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
   if (!result.frame.live.empty()) {
     result.record_head = encode_record_head(result.frame.live, {});
     if (draft.object.rest.empty()) draft.record_head = result.record_head;
   }
   return result;
+}
+
+/// A retry changes nothing, and its response is that of the earlier write.
+Status WriteRules::acknowledge_again(const EarlierWrite& earlier, const LocalWrite& write,
+                                     Coordinated& result) const {
+  if (!earlier.same) return reused();
+  result.dot = earlier.dot;
+  result.existed = result.existed || (write.value && write.value->removed);  // until that delete
+  if (parts_.statistics != nullptr) parts_.statistics->retries_found.add();
+  return {};
+}
+
+Status WriteRules::change_values(LocalWrite& write, Draft& draft, Coordinated& result) {
+  if (write.value)
+    if (const auto earlier = find_earlier(draft.object.live, *write.value, write.time->steady))
+      return acknowledge_again(*earlier, write, result);
+  if (result.existed && write.terms.require_context && !write.context) return context_missing();
+  draft.minted = 1 + write.newer_values.size();
+  const Extent before = extent_of(draft.object);
+  replace(draft.object, draft.seen, result.dot, write);
+  if (draft.minted > 1) add_newer_values(draft, result.dot, write);
+  return check_room(before, extent_of(draft.object), write.terms);
+}
+
+/// Replaces only entries that are here: a context would cover fields and shares that must stay.
+Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& draft,
+                                Coordinated& result) {
+  check(write.value.has_value() && !write.context);
+  std::vector<Sibling>& live = draft.object.live;
+  TypedWriter writer(*write.typed, *write.value, live, *write.time);
+  if (const std::optional<EarlierWrite> earlier = writer.find_earlier()) {
+    result.typed = std::make_shared<TypedResult>(writer.result(live));
+    return acknowledge_again(*earlier, write, result);
+  }
+  if (key.on_its_way.size() > pending_dots_max) return state_.too_busy();
+  date(*write.value, draft.object, write);
+  const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
+  Result<Replacement> change =
+      writer.apply({result.dot, draft.seen, slot_in(view.get(), parts_.self)});
+  if (!change) return change.error();
+  draft.minted = std::max<std::size_t>(1, change->entries.size());
+  coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
+  // What other replicas have seen and this one has not is dead, or it would have been merged. One
+  // of them may be the only one that knows of a delete.
+  if (write.terms.type == cluster::BucketType::document)
+    draft.object.rest.add(write.also_replaces.difference(draft.seen));
+  draft.seen.add(Interval{parts_.self, result.dot.counter, result.dot.counter + draft.minted - 1});
+  live.insert(std::ranges::upper_bound(live, result.dot, std::less<>(), &Sibling::dot),
+              std::move_iterator(change->entries.begin()),
+              std::move_iterator(change->entries.end()));
+  if (live.size() > sibling_count_max || bytes_of(draft.object) > record_size_max)
+    return Error{ErrorCode::invalid_argument, "the key has too many concurrent parts: delete it"};
+  result.typed = std::make_shared<TypedResult>(writer.result(live));
+  return {};
 }
 
 /// Gives the value its stamp, its date and its expiry. The last two come from the time and not from
@@ -285,7 +337,8 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     coordinate_remove(object, seen, dot, write.context);
   }
   if (parts_.statistics == nullptr) return;
-  if (unconditional) parts_.statistics->replaced_unseen.add(values);
+  if (unconditional && write.terms.type == cluster::BucketType::value)
+    parts_.statistics->replaced_unseen.add(values);
   if (lost) parts_.statistics->lww_discarded.add();
 }
 

@@ -1,6 +1,7 @@
 // What a client's write, or another replica's frame, does to a key at its home.
 #pragma once
 
+#include "kv/model/retries.hpp"
 #include "kv/replica/home_state.hpp"
 #include "kv/replica/local_write.hpp"
 
@@ -37,6 +38,10 @@ class WriteRules {
   Status begin(LocalWrite& write) const;
   Result<Coordinated> decide(LocalWrite& write, const std::string& data_key, const KeyState& key,
                              Draft& draft);
+  Status acknowledge_again(const EarlierWrite& earlier, const LocalWrite& write,
+                           Coordinated& result) const;
+  Status change_values(LocalWrite& write, Draft& draft, Coordinated& result);
+  Status change_typed(LocalWrite& write, const KeyState& key, Draft& draft, Coordinated& result);
   void date(Sibling& value, const Object& object, const LocalWrite& write);
   void replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write);
   void add_newer_values(Draft& draft, Dot dot, LocalWrite& write);

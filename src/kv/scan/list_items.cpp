@@ -1,7 +1,7 @@
 #include "kv/scan/list_items.hpp"
 
 #include "kv/model/storage_key.hpp"
-#include "kv/types/rendered.hpp"
+#include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
 #include <utility>

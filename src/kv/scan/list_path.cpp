@@ -4,11 +4,11 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
 #include "kv/scan/resume_position.hpp"
 #include "kv/scan/set_terms.hpp"
 #include "kv/storage/transfer_scan.hpp"
-#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

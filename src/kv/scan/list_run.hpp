@@ -1,8 +1,8 @@
 // What the ways to list have in common. For ListPath only.
 #pragma once
 
+#include "kv/model/types/rendered.hpp"
 #include "kv/scan/list_path.hpp"
-#include "kv/types/rendered.hpp"
 
 #include <algorithm>
 #include <cstddef>

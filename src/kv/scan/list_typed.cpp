@@ -1,7 +1,7 @@
 // The steps of a scan that differ for documents, counters and sets.
 #include "kv/model/failure.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
-#include "kv/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 

@@ -1,8 +1,8 @@
 #include "kv/scan/set_rows.hpp"
 
 #include "kv/model/storage_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/storage/names.hpp"
-#include "kv/types/member_key.hpp"
 
 #include <algorithm>
 #include <utility>

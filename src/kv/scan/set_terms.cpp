@@ -1,7 +1,7 @@
 #include "kv/scan/set_terms.hpp"
 
+#include "kv/model/types/member_key.hpp"
 #include "kv/scan/set_rows.hpp"
-#include "kv/types/member_key.hpp"
 
 #include <utility>
 

@@ -11,7 +11,7 @@ namespace ouro::kv {
 namespace {
 
 constexpr auto last_error_code = static_cast<std::uint32_t>(ErrorCode::stale_epoch);
-constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::cursor_too_old);
+constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::overflow);
 
 // The fields of messages.proto.
 namespace request_tag {
@@ -26,7 +26,7 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         ttl_seconds = proto::number(26), idempotency_key = proto::bytes(27),
                         meta = proto::bytes(28), last_resort = proto::number(29),
                         restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31),
-                        is_record = proto::number(32);
+                        is_record = proto::number(32), update = proto::number(33);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -36,7 +36,7 @@ constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
                         context_token = proto::bytes(9), etag = proto::bytes(10),
                         replicas = proto::number(11), epoch = proto::number(12),
                         primaries = proto::number(13), replica_ns = proto::number(14),
-                        storage_ns = proto::number(15);
+                        storage_ns = proto::number(15), sum = proto::bytes(16);
 }
 namespace apply_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
@@ -159,6 +159,8 @@ void take_term(const proto::Field& field, WriteOrder& order) {
   if (field.tag == write_tag::restored_expiry) terms.restored_expiry = field.value;
   if (field.tag == write_tag::keep_ttl) terms.keep_ttl = field.value != 0;
   if (field.tag == write_tag::is_record) order.is_record = field.value != 0;
+  // No bucket type has an update of a later version, so the coordinator rejects it.
+  if (field.tag == write_tag::update) order.update = static_cast<Update>(std::min(number, 255U));
 }
 
 Status read_names(std::string_view bytes, std::vector<Dot>& dots) {
@@ -198,7 +200,7 @@ Message encode(const WriteOrder& order) {
   const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
                                 order.content_type.size() + context.size() +
                                 terms.idempotency_key.size() + order.meta.size();
-  Message message = pack(MessageKind::write, 18, text_size, [&](proto::FieldWriter& out) {
+  Message message = pack(MessageKind::write, 19, text_size, [&](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(write_tag::bucket, order.name.bucket);
     out.put(write_tag::key, order.name.key);
@@ -218,6 +220,7 @@ Message encode(const WriteOrder& order) {
     if (terms.restored_expiry) out.put_present(write_tag::restored_expiry, *terms.restored_expiry);
     out.put(write_tag::keep_ttl, terms.keep_ttl);
     out.put(write_tag::is_record, order.is_record);
+    out.put(write_tag::update, static_cast<std::uint32_t>(order.update));
   });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -344,8 +347,8 @@ Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journ
     });
   }
   const Written& written = *outcome;
-  const std::size_t text_size = written.context.size() + written.etag.size();
-  return pack(MessageKind::write_reply, 10, text_size, [&](proto::FieldWriter& out) {
+  const std::size_t text_size = written.context.size() + written.etag.size() + written.sum.size();
+  return pack(MessageKind::write_reply, 11, text_size, [&](proto::FieldWriter& out) {
     out.put(tag::acknowledged, written.acknowledged);
     out.put(tag::existed, written.existed);
     out.put(tag::siblings, written.siblings);
@@ -356,6 +359,7 @@ Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journ
     out.put(tag::primaries, written.primaries);
     out.put(tag::replica_ns, nanoseconds(journey.replica));
     out.put(tag::storage_ns, nanoseconds(journey.storage));
+    out.put(tag::sum, written.sum);
   });
 }
 
@@ -377,6 +381,7 @@ Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey*
     if (field.tag == tag::siblings) written.siblings = field.value32();
     if (field.tag == tag::context_token) written.context = field.text;
     if (field.tag == tag::etag) written.etag = field.text;
+    if (field.tag == tag::sum) written.sum = field.text;
     if (field.tag == tag::replicas) written.replicas = field.value32();
     if (field.tag == tag::epoch) written.epoch = field.value;
     if (field.tag == tag::primaries) written.primaries = field.value32();

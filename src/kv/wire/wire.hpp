@@ -32,6 +32,7 @@ struct WriteOrder {
   std::string meta;
   bool last_resort = false;  ///< As LocalWrite::last_resort.
   bool is_record = false;    ///< `value` holds several values; see Together::put_record().
+  Update update = Update::replace;
   TraceContext trace{};
 };
 

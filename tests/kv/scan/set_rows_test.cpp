@@ -1,9 +1,9 @@
 #include "kv/scan/set_rows.hpp"
 
 #include "kv/model/storage_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/set_terms.hpp"
-#include "kv/types/member_key.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/must.hpp"
 

@@ -1,8 +1,8 @@
-#include "kv/types/sets.hpp"
+#include "kv/sets.hpp"
 
 #include "base/text.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/types/member_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

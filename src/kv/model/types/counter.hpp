@@ -1,0 +1,77 @@
+// Counters that accept increments on both sides of a partition (docs/internals/types.md).
+//
+// A counter has one share per coordinator, and an increment replaces only the coordinator's own. A
+// delete leaves floors, which readers subtract from a share that a concurrent increment kept alive.
+// Readers also subtract a request that was applied twice.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/retries.hpp"
+#include "kv/model/types/replacement.hpp"
+#include "kv/model/types/share.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// A delete, an increment, or both: a restore sets a counter.
+struct CounterUpdate {
+  bool resets = false;
+  std::optional<CounterValue> amount;
+};
+
+/// The coordinator of an update.
+struct CounterWriter {
+  Dot dot;                                     ///< Of the update.
+  const DotSet& seen;                          ///< The arc's clock, without `dot`.
+  const cluster::CounterSlot* slot = nullptr;  ///< Of this boot; null if it has none.
+};
+
+/// A counter at one time. Borrows the entries.
+class CounterState {
+ public:
+  /// `now` hides expired shares, and `steady` (TimeSpan::steady) lets idempotency records lapse.
+  CounterState(const std::vector<Sibling>& live, std::uint64_t now, std::uint64_t steady = 0);
+
+  CounterValue value() const;
+
+  /// The entry that has a record of an earlier request with this idempotency key.
+  std::optional<EarlierWrite> find_earlier(std::string_view idempotency_key,
+                                           const CounterUpdate& update) const;
+
+  /// The result has at most one entry, which is hidden after a delete.
+  Replacement apply(const CounterUpdate& update, std::string_view idempotency_key,
+                    const CounterWriter& writer) const;
+
+ private:
+  struct Part {
+    const Sibling* sibling = nullptr;
+    CounterEntry entry;
+    bool counts = false;  ///< Visible, and the latest share of its slot.
+    bool lapsed = false;
+  };
+
+  const ShareFloor* floor_of(std::uint64_t slot) const;
+  const Part* share_of(std::uint64_t slot) const;
+  bool is_counted(const CounterAttempt& attempt) const;
+  void find_repeated();
+  Share next_share(const CounterWriter& writer) const;
+  bool may_use(const cluster::CounterSlot& slot, const CounterWriter& writer) const;
+  std::vector<CounterAttempt> repeated_to_keep() const;
+
+  std::uint64_t now_;
+  std::uint64_t steady_;
+  std::vector<Part> parts_;
+  std::vector<ShareFloor> floors_;  // the latest of each slot, sorted by slot
+  /// The attempts of each request that was applied more than once and still counts.
+  std::vector<std::vector<CounterAttempt>> repeated_;
+};
+
+/// Whether an entry of kind `share` has floors or idempotency records, which outlive its expiry.
+bool has_counter_history(const Sibling& entry);
+
+}  // namespace ouro::kv

@@ -1,0 +1,247 @@
+#include "kv/model/types/document.hpp"
+
+#include "base/check.hpp"
+#include "base/coding.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/model/types/json_value.hpp"
+#include "kv/model/types/member_key.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// A decoded entry. Its path is its names, each escaped and terminated like the name of a set, so
+/// an ancestor's path is a prefix, and the order of paths is that of the document's text.
+struct DocumentField {
+  std::string_view path;
+  std::string_view text;  ///< Empty for a marker.
+  const Sibling* entry = nullptr;
+
+  bool is_leaf() const { return !text.empty(); }
+};
+using DocumentFields = std::vector<DocumentField>;
+
+DocumentField field_of(std::string_view bytes, const Sibling* entry = nullptr) {
+  Reader reader(bytes);
+  const std::string_view path = reader.sized();
+  check(reader.ok());
+  return {path, reader.rest(), entry};
+}
+
+void sort_by_path(DocumentFields& fields) {
+  std::ranges::sort(fields, [](const DocumentField& a, const DocumentField& b) {
+    return a.path != b.path ? a.path < b.path : a.is_leaf() && !b.is_leaf();
+  });
+}
+
+/// The visible entries that no other overrides, by path. A leaf conflicts with all entries at and
+/// below its path, and of each such pair the earlier one is overridden.
+DocumentFields effective_fields(const std::vector<Sibling>& live, std::uint64_t now) {
+  DocumentFields fields;
+  fields.reserve(live.size());
+  for (const Sibling& entry : live)
+    if (entry.kind == EntryKind::field && is_visible(entry, now))
+      fields.push_back(field_of(entry.value, &entry));
+  sort_by_path(fields);
+  std::vector<bool> overridden(fields.size());
+  std::vector<std::size_t> leaves_above;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    while (!leaves_above.empty() && !fields[i].path.starts_with(fields[leaves_above.back()].path))
+      leaves_above.pop_back();
+    for (const std::size_t leaf : leaves_above)
+      overridden[later(*fields[leaf].entry, *fields[i].entry) ? i : leaf] = true;
+    if (fields[i].is_leaf()) leaves_above.push_back(i);
+  }
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < fields.size(); ++i)
+    if (!overridden[i]) fields[kept++] = fields[i];
+  fields.resize(kept);
+  return fields;
+}
+
+/// `fields` are sorted, and none is at or below another's leaf. Parents need no marker.
+std::string text_of_fields(const DocumentFields& fields) {
+  if (fields.empty()) return {};
+  std::string out = "{";
+  std::vector<std::string_view> open = {{}};  // the paths of the objects that are not closed yet
+  for (const DocumentField& field : fields) {
+    for (; !field.path.starts_with(open.back()); open.pop_back()) out += '}';
+    for (std::size_t at = open.back().size(); at < field.path.size();) {
+      const std::size_t end = field.path.find(name_terminator, at);
+      if (out.back() != '{') out += ',';
+      append_json_string(out, unescaped(field.path.substr(at, end - at)).value_or(""));
+      out += ':';
+      at = end + 1;
+      if (at == field.path.size() && field.is_leaf()) {
+        out += field.text;
+      } else {
+        out += '{';
+        open.push_back(field.path.substr(0, at));
+      }
+    }
+  }
+  out.append(open.size(), '}');
+  return out;
+}
+
+Failure document_failure(FailureCode code, std::string detail) {
+  Failure failure;
+  failure.code = code;
+  failure.detail = std::move(detail);
+  return failure;
+}
+
+std::string over_limit(std::string_view what, std::size_t limit, std::string_view unit) {
+  return std::string(what) + " more than " + std::to_string(limit) + " " + std::string(unit) +
+         ", which is the limit: split the document over several keys";
+}
+
+constexpr std::string_view entries_unit = "fields and objects";
+constexpr std::string_view paths_unit = "bytes of names, counting a name for each field below it";
+
+/// Turns a JSON object into steps, in the order of their paths.
+class PatchBuilder {
+ public:
+  explicit PatchBuilder(DocumentPatch& patch) : patch_(patch) {}
+
+  /// Returns the limit that `value` exceeds, if any.
+  // NOLINTNEXTLINE(misc-no-recursion): the depth is limited to document_depth_max.
+  std::optional<std::string> add(const JsonValue& value, std::size_t depth) {
+    const DocumentLimits& limits = patch_.limits;
+    const bool removes = value.is_null() && !patch_.replaces_all;
+    path_bytes_ += path_.size();
+    stored_ += removes ? 0 : 1;
+    if (depth > document_depth_max)
+      return over_limit("the document has", document_depth_max, "levels");
+    // A patch may remove all that a record holds, and add as much as a client may.
+    if (stored_ > limits.entries || patch_.steps.size() - stored_ + 1 > sibling_count_max)
+      return over_limit("the request has", limits.entries, entries_unit);
+    if (path_bytes_ > limits.path_bytes)
+      return over_limit("the request has", limits.path_bytes, paths_unit);
+    std::string entry;
+    put_sized(entry, path_);
+    entry += value.text;
+    if (entry.size() > value_size_max) return over_limit("a field has", value_size_max, "bytes");
+    patch_.steps.push_back({SharedBytes(std::move(entry)), removes});
+    const std::size_t parent_size = path_.size();
+    for (const JsonMember& member : value.members) {
+      append_escaped(path_, member.name);
+      path_ += name_terminator;
+      if (std::optional<std::string> exceeded = add(member.value, depth + 1)) return exceeded;
+      path_.resize(parent_size);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  DocumentPatch& patch_;
+  std::string path_;
+  std::size_t path_bytes_ = 0;
+  std::size_t stored_ = 0;
+};
+
+/// `steps` are those of a patch, with the text "null" for a removal.
+bool is_replaced_by(const DocumentFields& steps, std::string_view path) {
+  // No step is below a leaf, so a leaf above `path` is the last step that is not after it.
+  const auto after = std::ranges::upper_bound(steps, path, {}, &DocumentField::path);
+  check(after != steps.begin());
+  const DocumentField& step = *std::prev(after);
+  return step.is_leaf() ? path.starts_with(step.path) : path == step.path;
+}
+
+std::size_t path_bytes_of(const DocumentFields& fields) {
+  std::size_t bytes = 0;
+  for (const DocumentField& field : fields) bytes += field.path.size();
+  return bytes;
+}
+
+/// A document that merges have taken beyond a limit accepts writes that do not enlarge it.
+Status check_growth(const DocumentFields& before, const DocumentFields& after,
+                    const DocumentLimits& limits) {
+  const auto exceeded = [](std::size_t limit, std::string_view unit) {
+    return Error{ErrorCode::invalid_argument, over_limit("the document would have", limit, unit)};
+  };
+  if (after.size() > std::max(limits.entries, before.size()))
+    return exceeded(limits.entries, entries_unit);
+  if (path_bytes_of(after) > std::max(limits.path_bytes, path_bytes_of(before)))
+    return exceeded(limits.path_bytes, paths_unit);
+  const std::size_t size = text_of_fields(after).size();
+  if (size > limits.bytes && size > text_of_fields(before).size())
+    return exceeded(limits.bytes, "bytes");
+  return {};
+}
+
+}  // namespace
+
+Outcome<DocumentPatch> parse_document_patch(std::string_view json, bool replaces_all,
+                                            const DocumentLimits& limits) {
+  if (json.size() > limits.bytes)
+    return document_failure(FailureCode::too_large,
+                            over_limit("the request has", limits.bytes, "bytes"));
+  const Result<JsonValue> root = parse_json_value(json);
+  if (!root) return document_failure(FailureCode::bad_body, root.error().message);
+  if (!root->is_object())
+    return document_failure(FailureCode::bad_body,
+                            R"(a document or a patch must be a JSON object, such as {"name":1})");
+  DocumentPatch patch{{}, replaces_all, limits};
+  if (std::optional<std::string> exceeded = PatchBuilder(patch).add(*root, 0))
+    return document_failure(FailureCode::too_large, *std::move(exceeded));
+  return patch;
+}
+
+Result<Replacement> apply_patch(const std::vector<Sibling>& live, const DocumentPatch& patch,
+                                std::uint64_t now, std::uint64_t steady) {
+  Replacement replacement;
+  DocumentFields steps;
+  DocumentFields after;
+  for (const DocumentPatch::Step& step : patch.steps) {
+    steps.push_back(field_of(step.entry));
+    if (step.removes) continue;
+    after.push_back(steps.back());
+    Sibling& entry = replacement.entries.emplace_back();
+    entry.kind = EntryKind::field;
+    entry.value = step.entry;
+  }
+  const DocumentFields before = effective_fields(live, now);
+  std::vector<bool> stays(live.size());
+  for (const DocumentField& field : before) {
+    if (patch.replaces_all || is_replaced_by(steps, field.path)) continue;
+    stays[static_cast<std::size_t>(field.entry - live.data())] = true;
+    after.push_back(field);
+  }
+  sort_by_path(after);
+  if (const Status room = check_growth(before, after, patch.limits); !room) return room.error();
+  for (std::size_t i = 0; i < live.size(); ++i) {
+    const Sibling& entry = live[i];
+    const bool spared = entry.kind == EntryKind::field && may_reappear(entry, now, steady) &&
+                        !patch.replaces_all && !is_replaced_by(steps, field_of(entry.value).path);
+    if (!stays[i] && !spared) replacement.replaced.add(entry.dot);
+  }
+  return replacement;
+}
+
+std::string document_text(const std::vector<Sibling>& live, std::uint64_t now) {
+  return text_of_fields(effective_fields(live, now));
+}
+
+std::string_view document_meta(const std::vector<Sibling>& live, std::uint64_t now) {
+  const Sibling* latest = nullptr;
+  for (const Sibling& entry : live) {
+    if (entry.kind != EntryKind::field || !is_visible(entry, now)) continue;
+    if (field_of(entry.value).path.empty() && (latest == nullptr || later(entry, *latest)))
+      latest = &entry;
+  }
+  return latest != nullptr ? std::string_view(latest->meta) : std::string_view();
+}
+
+bool is_field_entry(std::string_view bytes) {
+  Reader reader(bytes);
+  const std::string_view path = reader.sized();
+  return reader.ok() && (path.empty() ? reader.finished() : path.back() == name_terminator);
+}
+
+}  // namespace ouro::kv

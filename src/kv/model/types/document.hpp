@@ -1,0 +1,64 @@
+// JSON documents that merge field by field (docs/internals/types.md).
+//
+// A document is a record with one entry per path. An entry is a leaf, which holds any value but an
+// object, or a marker, which says that an object is there. A patch (RFC 7396) replaces only the
+// entries that it names, so the ordinary merge keeps concurrent patches of different fields.
+#pragma once
+
+#include "kv/model/object.hpp"
+#include "kv/model/types/replacement.hpp"
+#include "kv/request.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Limits for the writes of clients. A merge may exceed them.
+constexpr std::size_t document_entries_max = 1024;
+constexpr std::size_t document_depth_max = 16;
+constexpr std::size_t document_size_max = std::size_t{1} << 20;
+
+struct DocumentLimits {
+  std::size_t entries = document_entries_max;
+  std::size_t bytes = document_size_max;       ///< Of a request, and of the document's text.
+  std::size_t path_bytes = document_size_max;  ///< Of the paths of all entries.
+};
+/// For a restore: whatever a record holds.
+constexpr DocumentLimits restored_document_limits{sibling_count_max, value_size_max,
+                                                  siblings_size_max};
+
+/// A PUT or a PATCH, flattened.
+struct DocumentPatch {
+  struct Step {
+    SharedBytes entry;     ///< The encoded path and text.
+    bool removes = false;  ///< The entry only names a path, and is not stored.
+  };
+  std::vector<Step> steps;  ///< Sorted by path. The first is the root's marker.
+  bool replaces_all = false;
+  DocumentLimits limits;
+};
+
+/// With `replaces_all`, `json` is the whole document, in which null is a value. Failures: bad_body,
+/// too_large.
+Outcome<DocumentPatch> parse_document_patch(std::string_view json, bool replaces_all,
+                                            const DocumentLimits& limits);
+
+/// Also replaces all entries that are hidden, expired or overridden at `now`, so that none of them
+/// reappears. The first new entry is the root's marker. Error invalid_argument if the document
+/// would grow beyond a limit.
+Result<Replacement> apply_patch(const std::vector<Sibling>& live, const DocumentPatch& patch,
+                                std::uint64_t now, std::uint64_t steady);
+
+/// The text of the document at `now`, with sorted names; empty if it has no visible entry.
+std::string document_text(const std::vector<Sibling>& live, std::uint64_t now);
+/// The metadata of the latest visible marker of the root.
+std::string_view document_meta(const std::vector<Sibling>& live, std::uint64_t now);
+
+/// Whether `bytes` have the form of an entry of kind `field`. The functions above require it.
+bool is_field_entry(std::string_view bytes);
+
+}  // namespace ouro::kv

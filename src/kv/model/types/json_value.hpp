@@ -1,0 +1,44 @@
+// JSON values whose numbers and strings keep their text (RFC 8259).
+//
+// nlohmann::json cannot do that: even its event interface rejects 1e999 and turns -0 into 0.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Of objects and arrays together.
+constexpr std::size_t json_nesting_max = 64;
+
+struct JsonMember;
+
+/// An object with its members, or the text of any other value. An array is text too, without white
+/// space and with the names of the objects in it sorted.
+struct JsonValue {
+  std::string text;                 ///< Empty for an object.
+  std::vector<JsonMember> members;  ///< Sorted by the bytes of their names.
+
+  bool is_object() const { return text.empty(); }
+  bool is_null() const { return text == "null"; }
+};
+
+struct JsonMember {
+  std::string name;  ///< Decoded.
+  JsonValue value;
+};
+
+/// Error invalid_argument, with the offset, if `text` is not one JSON value in UTF-8, repeats a
+/// name within an object, or is nested too deeply.
+Result<JsonValue> parse_json_value(std::string_view text);
+
+/// Appends the value without white space.
+void append_json(std::string& out, const JsonValue& value);
+/// Appends `text`, which is UTF-8, in quotes and with the escapes that JSON requires.
+void append_json_string(std::string& out, std::string_view text);
+
+}  // namespace ouro::kv

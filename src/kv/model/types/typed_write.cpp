@@ -1,0 +1,81 @@
+#include "kv/model/types/typed_write.hpp"
+
+#include "kv/model/types/rendered.hpp"
+
+#include <limits>
+
+namespace ouro::kv {
+namespace {
+
+/// A sum that concurrent increments have taken out of the range may still move towards it.
+bool overflows(CounterValue sum, CounterValue amount) {
+  using Limits = std::numeric_limits<std::int64_t>;
+  return amount > 0 ? sum + amount > Limits::max() : amount < 0 && sum + amount < Limits::min();
+}
+
+}  // namespace
+
+TypedWriter::TypedWriter(const TypedWrite& write, const Sibling& request,
+                         const std::vector<Sibling>& live, const TimeSpan& time)
+    : write_(write), request_(request), live_(live), time_(time) {
+  if (std::holds_alternative<CounterUpdate>(write.change))
+    sum_ = counter_.emplace(live, time.earliest, time.steady).value();
+}
+
+std::optional<EarlierWrite> TypedWriter::find_earlier() const {
+  if (!counter_) return kv::find_earlier(live_, request_, time_.steady);
+  return counter_->find_earlier(request_.idempotency_key, std::get<CounterUpdate>(write_.change));
+}
+
+Result<Replacement> TypedWriter::apply(const CounterWriter& writer) {
+  Result<Replacement> replacement =
+      counter_ ? write_counter(*counter_, writer)
+               : write_document(std::get<DocumentPatch>(write_.change), writer.dot);
+  if (!replacement) return replacement;
+  WallTime expires = request_.expires;
+  if (write_.keeps_expiry) expires = earliest_expiry(live_, time_.earliest).value_or(expires);
+  Dot dot = writer.dot;
+  for (Sibling& entry : replacement->entries) {
+    entry.dot = dot;
+    entry.stamp = request_.stamp;
+    entry.stamp_lead = request_.stamp_lead;
+    entry.expires = expires;
+    ++dot.counter;
+  }
+  return replacement;
+}
+
+Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch, const Dot& dot) const {
+  Result<Replacement> replacement = apply_patch(live_, patch, time_.earliest, time_.steady);
+  if (!replacement) return replacement;
+  Sibling& root = replacement->entries.front();
+  root.meta = patch.replaces_all ? request_.meta : document_meta(live_, time_.earliest);
+  // The write's own record goes with the others. As the marker's idempotency key it would let a
+  // replica delete the marker of a second attempt, but not that attempt's fields.
+  root.receipts = receipts_for(live_, replacement->replaced, time_.steady);
+  if (request_.idempotency_key.empty()) return replacement;
+  root.receipts.push_back(receipt_of(request_));
+  root.receipts.back().dot = dot;
+  if (root.receipts.size() > receipts_max) root.receipts.erase(root.receipts.begin());
+  return replacement;
+}
+
+Result<Replacement> TypedWriter::write_counter(const CounterState& counter,
+                                               const CounterWriter& writer) {
+  const auto& update = std::get<CounterUpdate>(write_.change);
+  const CounterValue amount = update.amount.value_or(0);
+  if (!update.resets && overflows(sum_, amount))
+    return Error{ErrorCode::invalid_argument, "adding " + decimal(amount) + " to " + decimal(sum_) +
+                                                  " would leave the signed 64-bit range"};
+  sum_ = update.resets ? amount : sum_ + amount;
+  return counter.apply(update, request_.idempotency_key, writer);
+}
+
+TypedResult TypedWriter::result(const std::vector<Sibling>& live) const {
+  TypedResult result;
+  if (counter_) result.sum = decimal(sum_);
+  result.etag = composite_etag(live, time_.earliest, result.sum);
+  return result;
+}
+
+}  // namespace ouro::kv

@@ -1,6 +1,7 @@
 // Runs the experiments of the replication model (docs/internals/rules.md): the rules must hold, and
 // each weakened rule must produce its counterexample.
 #include "dot_journal.hpp"
+#include "region_experiments.hpp"
 #include "search.hpp"
 
 #include <algorithm>
@@ -13,7 +14,7 @@ namespace {
 constexpr std::string_view usage =
     "usage: scripts/replication_model [--walks N] [--seed N] [EXPERIMENT...]\n"
     "Runs all experiments, or the named ones with their traces. --walks and --seed apply to the\n"
-    "random walks of the correct rules.\n";
+    "random walks of the correct rules. `regions` names all experiments on regions.\n";
 
 struct Experiment {
   std::string_view name;  ///< A counterexample's name begins with T.
@@ -95,6 +96,8 @@ struct Options {
   std::uint64_t walks = 5000;
   std::uint64_t seed = 1;
   std::vector<Experiment> named;
+  regions::Experiments regional;
+  bool traced = false;  ///< Of `regional`.
 };
 
 bool parse_number(std::string_view text, std::uint64_t& number) {
@@ -111,6 +114,11 @@ std::optional<Options> parse(std::span<char*> arguments) {
       if (++i == arguments.size() || !parse_number(arguments[i], number)) return std::nullopt;
       continue;
     }
+    const std::size_t known = options.regional.size();
+    for (const regions::Experiment& experiment : regions::all_experiments())
+      if (word == experiment.name || word == "regions") options.regional.push_back(experiment);
+    options.traced |= word != "regions";
+    if (options.regional.size() > known) continue;
     const auto found = std::ranges::find(experiments, word, &Experiment::name);
     if (found == experiments.end()) return std::nullopt;
     options.named.push_back(*found);
@@ -151,13 +159,18 @@ int run_all(std::span<char*> arguments) {
   if (!options) {
     std::cerr << usage << "Experiments:";
     for (const Experiment& experiment : experiments) std::cerr << ' ' << experiment.name;
+    for (const regions::Experiment& experiment : regions::all_experiments())
+      std::cerr << ' ' << experiment.name;
     std::cerr << '\n';
     return 2;
   }
   int status = 0;
-  for (const Experiment& experiment : options->named.empty() ? experiments : options->named)
+  const bool all = options->named.empty() && options->regional.empty();
+  for (const Experiment& experiment : all ? experiments : options->named)
     if (!run(experiment, *options)) status = 1;
-  if (options->named.empty() && !check_dot_journal()) status = 1;
+  if (all && !check_dot_journal()) status = 1;
+  for (const regions::Experiment& experiment : all ? regions::all_experiments() : options->regional)
+    if (!regions::run(experiment, {options->walks, options->seed}, options->traced)) status = 1;
   return status;
 }
 

@@ -70,6 +70,18 @@ TEST_CASE("an increment sets the expiry only when it creates the counter") {
   CHECK((b.text() == "4" && b.object.live.size() == 1));
 }
 
+TEST_CASE("shares that were created concurrently expire separately, also after more increments") {
+  TypedReplica a(1);
+  TypedReplica b(2);
+  REQUIRE(a.add(1000));
+  REQUIRE(b.add(1, {"", 20}));
+  synchronize(a, b);
+  REQUIRE(a.add(10));
+  a.now = b.now += 20 * one_second;
+  synchronize(a, b);
+  CHECK(a.text() == "1010");
+}
+
 TEST_CASE("a write while the clock is ahead destroys no part that it does not name") {
   TypedReplica a(1);
   TypedReplica b(2);

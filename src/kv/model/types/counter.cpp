@@ -258,6 +258,7 @@ Replacement CounterState::apply(const CounterUpdate& update, std::string_view id
     } else if (is_own && part.counts) {
       next.share->first = share->first;
       next.share->total = share->total;
+      replacement.expires = part.sibling->expires;
     }
   }
   if (next.share) next.share->total += update.amount.value_or(0);

@@ -100,7 +100,7 @@ std::string over_limit(std::string_view what, std::size_t limit, std::string_vie
          ", which is the limit: split the document over several keys";
 }
 
-constexpr std::string_view entries_unit = "fields and objects";
+constexpr std::string_view entries_unit = "fields and objects, itself included";
 constexpr std::string_view paths_unit = "bytes of names, counting a name for each field below it";
 
 /// Turns a JSON object into steps, in the order of their paths.

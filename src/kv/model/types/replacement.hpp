@@ -5,6 +5,7 @@
 #include "kv/model/object.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace ouro::kv {
@@ -12,6 +13,8 @@ namespace ouro::kv {
 struct Replacement {
   DotSet replaced;               ///< Dots of entries that the coordinator holds.
   std::vector<Sibling> entries;  ///< With their bytes and kind. The caller adds dots and times.
+  /// Of the share that an increment continues, whose total must not expire with another share.
+  std::optional<std::uint64_t> expires;
 };
 
 /// Whether readers count the entry at `now` (microseconds since 1970).

@@ -39,7 +39,7 @@ Result<Replacement> TypedWriter::apply(const CounterWriter& writer) {
     entry.dot = dot;
     entry.stamp = request_.stamp;
     entry.stamp_lead = request_.stamp_lead;
-    entry.expires = expires;
+    entry.expires = replacement->expires.value_or(expires);
     ++dot.counter;
   }
   return replacement;

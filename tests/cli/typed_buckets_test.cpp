@@ -114,7 +114,7 @@ TEST_CASE("a member's export line has no value, and is read back") {
   CHECK(first.record.type == "set");
   CHECK(first.record.values.at(0).bytes == "m\n");
   CHECK(first.record.values.at(0).expires_ms == 1'893'456'000'000);
-  CHECK(first_record(R"({"key":"k","type":"set","value":"v"})")
+  CHECK(first_record(R"({"bucket":"b","key":"k","type":"set","value":"v"})")
             .messages.starts_with(R"(line 1: missing field "member")"));
 }
 
@@ -129,7 +129,8 @@ TEST_CASE("a counter's export line becomes an add with all its digits") {
 
 TEST_CASE("a field named type that is the user's own is still ignored") {
   for (const char* const text :
-       {R"({"key":"k","value":"v","type":"fruit"})", "key,value,type\nk,v,set\n"}) {
+       {R"({"key":"k","value":"v","type":"fruit"})", R"({"key":"k","value":"v","type":"document"})",
+        "key,value,type\nk,v,set\n"}) {
     const FirstRecord first = first_record(text);
     CAPTURE(text, first.messages);
     CHECK(first.record.type.empty());

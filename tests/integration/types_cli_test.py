@@ -12,7 +12,7 @@ import cluster
 from cluster import run_ouro
 from interchange_test import expiry_of, on_terminal
 
-FAILED, USAGE, NOT_FOUND, CONFLICT, UNAVAILABLE = 1, 2, 3, 4, 5
+FAILED, USAGE, NOT_FOUND, CONFLICT, DENIED = 1, 2, 3, 4, 7
 HUGE = '{"big":123456789012345678901234567890,"exact":1.10,"far":1e999}'
 ODD_MEMBERS = ["", " ", "-v", "@file", "[a,b]", "a\tb\nc", "\x1b[2J", '"\\', "a&b=c+%20", "é😀", "list"]
 
@@ -235,11 +235,62 @@ class OneNode(Commands):
         self.assertIn("imported 1 key, 1 rejected", errors)
         self.assertEqual(self.output("get", bucket, "object"), '{"n":1.10}')
 
+    def test_a_type_without_a_bucket_counts_only_in_a_typed_target(self):
+        line = b'{"key":"a","value":"x","type":"document"}'
+        self.assertIn('unknown field "type"', self.errors("import", "-", "--bucket", "own-type", stdin=line))
+        self.assertEqual(self.output("get", "own-type", "a"), "x")
+        bucket = self.bucket("other-type", "set")
+        self.assertIn("has type document", self.errors("import", "-", "--bucket", bucket, stdin=line, expect=FAILED))
+
+    def test_a_member_file_may_have_a_byte_order_mark_and_crlf(self):
+        bucket = self.bucket("marked", "set")
+        file = pathlib.Path(self.temporary) / "members.txt"
+        file.write_bytes(b"\xef\xbb\xbfann\r\nbob\r\n")
+        self.run_command("members", "add", bucket, "k", "--file", file)
+        self.assertEqual(self.members(bucket, "k"), ["ann", "bob"])
+
+    def test_a_table_names_members(self):
+        bucket = self.bucket("tabled", "set")
+        for table in (b"key,member\nk,a\n", b"key,type,member\nk,set,b\n", b"key,value,member\nk,,c\n"):
+            self.assertNotIn("warning", self.errors("import", "-", "--bucket", bucket, stdin=table))
+        self.assertEqual(self.members(bucket, "k"), ["a", "b", "c"])
+        self.run_command("put", "not-tabled", "k", "kept")
+        for table in (b"key,member\nk,a\n", b"key,member\nk,\n"):
+            self.run_command("import", "-", "--bucket", "not-tabled", stdin=table, expect=FAILED)
+        self.assertEqual(self.output("get", "not-tabled", "k"), "kept")
+
+
+class WithRoles(Commands):
+    secure = True
+
+    def run_command(self, *arguments, expect=0, token_file=None, **more):
+        flags = self.cluster.cli_flags()
+        done = run_ouro(*arguments, *flags[:-1], token_file or flags[-1], **more)
+        self.assertEqual(done.returncode, expect, (arguments, done.stderr))
+        return done
+
+    def test_a_counter_is_deleted_only_if_its_add_is_permitted(self):
+        bucket = self.bucket("guarded", "counter")
+        self.run_command("add", bucket, "k", "5")
+        lines = lines_of({"bucket": bucket, "key": key, "value": 9} for key in ("k", "new"))
+        for verbs, code in [("write,delete", DENIED), ("read,delete", DENIED), ("read,write", DENIED),
+                            ("read,write,delete", 0)]:
+            name = verbs.replace(",", "-")
+            token_file = pathlib.Path(self.temporary) / f"{name}.token"
+            self.run_command("role", "set", name, f"{verbs}:{bucket}")
+            self.run_command("user", "set", name, name)
+            self.run_command("token", "create", name, "--file", token_file)
+            errors = self.errors("import", "-", stdin=lines, token_file=token_file, expect=code)
+            self.assertIn("2 rejected" if code else "imported 2 keys", errors)
+            self.assertNotIn("run the import again", errors)
+            self.assertEqual(self.output("scan", bucket, "--values"), "k\t5\n" if code else "k\t9\nnew\t9\n")
+
 
 class WithoutQuorum(Commands):
     size = 3
 
-    def test_an_import_without_a_quorum_exits_as_unavailable(self):
+    def test_records_rejected_without_a_quorum_exit_with_1(self):
+        counters, sets = self.bucket("counters", "counter"), self.bucket("sets", "set")
         self.cluster.kill("n2")
         self.cluster.kill("n3")
         node = self.cluster.nodes[0]
@@ -248,8 +299,9 @@ class WithoutQuorum(Commands):
             answer = node.put("probe", "v")
             return answer.status == 503 and not answer.json()["indeterminate"]
         cluster.wait_until(rejects_writes, 30, "writes are rejected without being tried")
-        errors = self.errors("import", "-", "--bucket", "b", stdin=b'{"key":"k","value":"v"}', expect=UNAVAILABLE)
-        self.assertIn("1 rejected", errors)
+        for bucket in ("b", counters, sets):
+            errors = self.errors("import", "-", "--bucket", bucket, stdin=b'{"key":"k","value":"1"}', expect=FAILED)
+            self.assertIn("1 rejected", errors)
 
 
 if __name__ == "__main__":

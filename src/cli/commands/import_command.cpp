@@ -62,10 +62,14 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
 }
 
 int run_import(const ImportArguments& arguments) {
-  const Result<ImportOptions> options = import_options(arguments);
+  Result<ImportOptions> options = import_options(arguments);
   if (!options) return tell_failure(options.error(), false);
   const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
   if (!connection) return tell_failure(connection.error(), false);
+  Importer importer(BatchClient(*connection, arguments.reach.timeout_ms), arguments.dry_run);
+  options->bucket_type = [&importer](const std::string& bucket) {
+    return importer.type_of(bucket);
+  };
   Result<ByteSource> source = open_input_file(arguments.file);
   const Result<std::unique_ptr<RecordReader>> reader =
       source ? open_records(*std::move(source), *options) : source.error();
@@ -73,7 +77,6 @@ int run_import(const ImportArguments& arguments) {
     say_error(escaped(reader.error().message), "");
     return failed;
   }
-  Importer importer(BatchClient(*connection, arguments.reach.timeout_ms), arguments.dry_run);
   const std::optional<Error> error = import_records(**reader, importer);
   say_lines(importer.summary());
   if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");

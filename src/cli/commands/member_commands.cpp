@@ -35,6 +35,8 @@ Result<std::vector<std::string>> given_members(const MemberArguments& arguments)
   else if (!arguments.file.empty())
     text = net::read_user_file(arguments.file);
   if (!text) return text.error();
+  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+  if (text->starts_with(byte_order_mark)) text->erase(0, byte_order_mark.size());
   for (std::string_view rest = *text; !rest.empty();) {
     std::string_view line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));

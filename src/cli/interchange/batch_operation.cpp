@@ -95,6 +95,10 @@ std::string add_operation(const BatchPut& put, std::int64_t amount, const Stored
       start_operation("add", put.bucket, put.key) + fmt::format(R"(,"by":{})", amount), put, value);
 }
 
+std::string add_probe_operation(std::string_view bucket, std::string_view key) {
+  return start_operation("add", bucket, key) + R"(,"by":0,"context":"probe"})";
+}
+
 std::string patch_operation(std::string_view bucket, std::string_view key, std::string_view body,
                             std::optional<std::uint64_t> ttl_seconds) {
   std::string out = start_operation("patch", bucket, key);

@@ -25,6 +25,11 @@ std::string get_operation(std::string_view bucket, std::string_view key);
 std::string delete_operation(std::string_view bucket, std::string_view key);
 /// Adds `amount` to a counter, with the expiry of `value`.
 std::string add_operation(const BatchPut& put, std::int64_t amount, const StoredValue& value);
+
+/// An add that changes nothing. A node checks its permissions and responds with 403 if one is
+/// missing, and otherwise with 400, because a counter takes no context.
+std::string add_probe_operation(std::string_view bucket, std::string_view key);
+
 /// `body` is that of a PATCH request.
 std::string patch_operation(std::string_view bucket, std::string_view key, std::string_view body,
                             std::optional<std::uint64_t> ttl_seconds);

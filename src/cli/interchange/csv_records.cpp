@@ -40,7 +40,9 @@ bool is_header_row(const CsvRow& row, const ImportOptions& options) {
     return names.contains(usual) || names.contains(usual + "_base64");
   };
   if (!has(options.key_field, "key")) return false;
-  if (!stores_whole_rows(options)) return has(options.value_field, "value");
+  if (!stores_whole_rows(options))
+    return has(options.value_field, "value") ||
+           (options.value_field.empty() && names.contains("member"));
   return row.cells.size() > 1 || options.delimiter != '\0';
 }
 
@@ -158,7 +160,8 @@ class CsvRecordReader final : public RecordReader {
       if (is_required(name) && object.find(name) == nullptr &&
           object.find(name + "_base64") == nullptr)
         object.fields.push_back({name, InputField::Kind::string, ""});
-    if (object.find("value") == nullptr && object.find("value_base64") == nullptr)
+    if (object.find("value") == nullptr && object.find("value_base64") == nullptr &&
+        std::ranges::find(names_, "value_base64") != names_.end())
       object.fields.push_back({"value", InputField::Kind::string, ""});
     return object;
   }

@@ -18,6 +18,11 @@ constexpr std::size_t cached_buckets_max = 10'000;
 /// Each client write stores the key's earlier values again, so more than this are restored instead.
 constexpr std::size_t separate_writes_max = 8;
 
+bool is_transient_failure(const Json& result) {
+  const client::Answer answer = answer_of_result(result);
+  return answer.retryable || answer.indeterminate;
+}
+
 }  // namespace
 
 const BucketLimits& Importer::limits_of(const std::string& bucket) {
@@ -43,6 +48,10 @@ const BucketLimits& Importer::limits_of(const std::string& bucket) {
   return limits;
 }
 
+std::string Importer::type_of(const std::string& bucket) {
+  return is_bucket_name(bucket) ? limits_of(bucket).type : "";
+}
+
 void Importer::reject(const Origin& origin, std::string_view reason) {
   rejected_ += std::max<std::uint64_t>(origin.members, 1);
   failure_code_ = std::max<int>(failure_code_, failed);
@@ -57,10 +66,8 @@ void Importer::count_stored(const Origin& origin) {
   stored_members_ += origin.members;
 }
 
-// The greatest code is kept: denied, then indeterminate, then unavailable, then failed.
 void Importer::note_failure(const client::Answer& answer) {
-  const int code = answer.status == 403 ? denied : exit_code_of(answer, true);
-  if (code >= unavailable) failure_code_ = std::max(failure_code_, code);
+  if (answer.status == 403) failure_code_ = denied;
 }
 
 bool Importer::check_result(const Origin& origin, const Json& result) {
@@ -150,6 +157,7 @@ bool Importer::add_typed(ImportRecord record, const BucketLimits& limits) {
     // not be taken for a retry: its delete would then leave the counter absent.
     const std::string once = sdk::new_idempotency_key();
     write.operation = add_operation({bucket, record.key, "", once, unix_time_ms()}, *amount, value);
+    write.probe = add_probe_operation(bucket, record.key);
     write.reset = delete_operation(bucket, record.key);
   } else {
     write.operation = put_operation({bucket, record.key, "", "", unix_time_ms()}, value);
@@ -197,17 +205,17 @@ bool Importer::enqueue(const std::string& bucket, QueuedWrite write) {
 
 bool Importer::flush() { return close_set() && send_queue(); }
 
-// The deletes are a batch of their own, so that no retry can move one behind its add.
-bool Importer::reset_counters(std::vector<QueuedWrite>& writes) {
-  std::vector<std::string> deletes;
+bool Importer::run_counter_step(std::vector<QueuedWrite>& writes, std::string QueuedWrite::*step,
+                                unsigned accepted_status) {
+  std::vector<std::string> operations;
   for (const QueuedWrite& write : writes)
-    if (!write.reset.empty()) deletes.push_back(write.reset);
-  const std::optional<std::vector<Json>> results = batches_.run(deletes, true);
+    if (!(write.*step).empty()) operations.push_back(write.*step);
+  const std::optional<std::vector<Json>> results = batches_.run(operations, true);
   if (!results) return false;
   auto next = results->begin();
   for (QueuedWrite& write : std::exchange(writes, {})) {
-    const Json* const result = write.reset.empty() ? nullptr : &*next++;
-    if (result == nullptr || result->value("status", 500U) == 404 ||
+    const Json* const result = (write.*step).empty() ? nullptr : &*next++;
+    if (result == nullptr || result->value("status", 500U) == accepted_status ||
         check_result(write.origin, *result))
       writes.push_back(std::move(write));
   }
@@ -222,7 +230,10 @@ bool Importer::send_queue() {
   if (writes.empty()) return true;
   const std::uint64_t first_line = writes.front().origin.line;
   std::optional<std::vector<Json>> results;
-  if (reset_counters(writes)) {
+  // Only counters whose add is permitted are deleted. The deletes are a batch of their own, so that
+  // no retry can move one behind its add.
+  const bool probed = run_counter_step(writes, &QueuedWrite::probe, 400);
+  if (probed && run_counter_step(writes, &QueuedWrite::reset, 404)) {
     std::vector<std::string> operations;
     operations.reserve(writes.size());
     for (QueuedWrite& write : writes) operations.push_back(std::move(write.operation));
@@ -230,18 +241,21 @@ bool Importer::send_queue() {
   }
   if (!results) say(fmt::format("the import stopped at line {}", first_line));
   bool left_deleted = false;
+  bool transient = batches_.exit_code() == unavailable || batches_.exit_code() == indeterminate;
   for (std::size_t i = 0; i < writes.size(); ++i) {
     const QueuedWrite& write = writes[i];
     if (results && write.document && (*results)[i].value("status", 500U) == 413) {
       if (!restore(*write.document, limits_of(write.document->bucket))) return false;
     } else if (results && check_result(write.origin, (*results)[i])) {
       count_stored(write.origin);
-    } else {
-      left_deleted = left_deleted || !write.reset.empty();
+    } else if (probed && !write.reset.empty()) {
+      left_deleted = true;
+      transient = transient || (results && is_transient_failure((*results)[i]));
     }
   }
   if (left_deleted)
-    say("warning: counters may have been deleted but not set; run the import again");
+    say(fmt::format("warning: counters may have been deleted but not set{}",
+                    transient ? "; run the import again" : ""));
   return results.has_value();
 }
 

@@ -23,6 +23,9 @@ class Importer {
   bool add(ImportRecord record);
   bool flush();
 
+  /// The bucket's type, or "" if it cannot be read.
+  std::string type_of(const std::string& bucket);
+
   std::uint64_t stored() const { return stored_; }
 
   /// Such as "imported 2 keys, 1 skipped as expired".
@@ -42,6 +45,7 @@ class Importer {
   struct QueuedWrite {
     Origin origin;
     std::string operation;
+    std::string probe{};  ///< Tests the permissions for a counter's add.
     std::string reset{};  ///< The delete that must precede a counter's add.
     /// An exported document. Merges can take one over the limits, and then it must be restored.
     std::optional<ImportRecord> document{};
@@ -63,10 +67,12 @@ class Importer {
   bool close_set();
   bool enqueue(const std::string& bucket, QueuedWrite write);
   bool send_queue();
-  /// Deletes the counters among `writes`, and drops the writes whose delete failed.
-  bool reset_counters(std::vector<QueuedWrite>& writes);
+  /// Sends the operation `step` of the counters among `writes`, and rejects and drops those for
+  /// which it fails with a status other than `accepted_status`.
+  bool run_counter_step(std::vector<QueuedWrite>& writes, std::string QueuedWrite::*step,
+                        unsigned accepted_status);
   void count_stored(const Origin& origin);
-  /// Raises the exit code to what a rejection with this response means.
+  /// Sets the exit code for a missing permission. All other rejections exit with 1.
   void note_failure(const client::Answer& answer);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
   /// The cluster's feature level, or 0 if this user cannot restore now.

@@ -49,6 +49,8 @@ struct ImportOptions {
   char delimiter = '\0';    ///< Of CSV. NUL: detect it.
   std::optional<int> utc_offset_minutes;         ///< Of times that have no offset.
   std::function<void(const std::string&)> warn;  ///< Must be set.
+  /// Returns the type of a target bucket, or "" if it is unknown. May be unset.
+  std::function<std::string(const std::string&)> bucket_type{};
 };
 
 /// Reads the records of one input in order, holding one in memory at a time.

@@ -223,11 +223,24 @@ Result<ImportRecord> RecordBuilder::start_record(const InputObject& object) cons
   return record;
 }
 
+std::string RecordBuilder::record_type(const InputObject& object, const std::string& bucket) const {
+  const auto has = [&object](std::string_view name) {
+    return given_field(object, name) != nullptr;
+  };
+  std::string named = named_bucket_type(object);
+  if (!named.empty() && !table_ && has("bucket")) return named;  // a line of an export
+  const bool has_value = has("value") || has("value_base64");
+  if (named.empty() && has_value && !has("member")) return "";
+  const std::string target = options_.bucket_type ? options_.bucket_type(bucket) : "";
+  if (!named.empty() && !target.empty() && target != "value") return named;
+  return target == "set" || (has("member") && !has_value) ? "set" : "";
+}
+
 Status RecordBuilder::check_field_names(const InputObject& object, std::string_view type) {
   for (const InputField& field : object.fields) {
     if (field.name.starts_with(meta_field_prefix)) continue;
-    const bool is_typed_field =
-        (field.name == "type" && !type.empty()) || (field.name == "member" && type == "set");
+    const bool is_typed_field = (field.name == "type" && !type.empty() && field.text == type) ||
+                                (field.name == "member" && type == "set");
     if (!is_typed_field &&
         std::ranges::find(record_field_names, field.name) == record_field_names.end())
       warn_once(object.line, fmt::format("ignoring unknown {} {}", table_ ? "column" : "field",
@@ -350,7 +363,7 @@ Result<ImportRecord> RecordBuilder::build(InputObject object) {
   if (!key) return key.error();
   if (key->empty()) return field_error(object.line, **field, "is empty");
   record->key = *std::move(key);
-  if (!table_) record->type = named_bucket_type(object);  // exports are never tables
+  record->type = record_type(object, record->bucket);
   Result<StoredValue> value = read_stored_value(object, record->type == "set");
   if (!value) return value.error();
   record->values.push_back(*std::move(value));

@@ -32,6 +32,8 @@ class RecordBuilder {
 
  private:
   Result<ImportRecord> start_record(const InputObject& object) const;
+  /// The value for ImportRecord::type.
+  std::string record_type(const InputObject& object, const std::string& bucket) const;
   Result<ImportRecord> build_from_named_fields(InputObject object, ImportRecord record);
   Result<StoredValue> read_stored_value(const InputObject& object, bool is_member = false);
   Status read_siblings(const InputField& field, ImportRecord& record);

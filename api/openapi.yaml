@@ -1291,7 +1291,7 @@ components:
     if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now. The short form NAME:TOKEN is split at its last colon." }
     if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
-    expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "A typed bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
+    expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "The bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
 
   responses:
@@ -1686,7 +1686,7 @@ components:
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
         conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
-        type: { enum: [value, document, counter, set], description: "What the keys hold. All but value need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty." }
+        type: { enum: [value, document, counter, set], description: "What the keys hold. All but value need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty. Responses omit it below feature level 3." }
         shards: { enum: [1, 2, 4, 8, 16, 32, 64], description: "The Raft groups of a strong bucket; default 1. Absent for other buckets." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
@@ -1695,7 +1695,7 @@ components:
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
-        placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty." }
+        placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty. Responses omit it below feature level 3." }
         name: { type: string, description: "Ignored in a request, like configured, so that a GET response can be sent back." }
         configured: { type: boolean }
         warnings: { type: array, items: { type: string }, description: "Present only if there are warnings, such as fewer nodes than n. Ignored in a request." }

@@ -49,6 +49,14 @@ TEST_CASE("a bucket's type is shown, and can be sent back") {
   CHECK(bench.lister.asked.empty());
 }
 
+TEST_CASE("the type is omitted while the cluster may have nodes that reject it") {
+  Typed bench;
+  bench.state().feature_level = 2;
+  bench.configure(BucketType::value);
+  CHECK_FALSE(bench.json("/v1/buckets/b").contains("type"));
+  CHECK_FALSE(bench.json("/v1/buckets")["defaults"].contains("type"));
+}
+
 TEST_CASE("an impossible type is rejected before the bucket is searched or suspended") {
   Typed bench;
   for (const char* body : {R"({"type":"list"})", R"({"type":""})", R"({"type":1})"}) {

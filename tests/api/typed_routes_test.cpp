@@ -47,6 +47,12 @@ struct Typed : Bench {
     page.cursor = std::move(cursor);
     lister.pages.emplace_back(std::move(page));
   }
+  /// Changes one quorum of every bucket.
+  void set_quorum(unsigned cluster::BucketProperties::*quorum, unsigned count) {
+    cluster::ViewParts parts = metadata.view()->parts();
+    parts.defaults.*quorum = count;
+    metadata.set(cluster::View(std::move(parts)));
+  }
   bool wrote() const { return coordinator.had_put || coordinator.removed; }
 };
 
@@ -260,6 +266,75 @@ TEST_CASE("a page of a set is validated by its ETag and never by a date") {
   CHECK(status("b", {{"If-Match", etag}}) == "412 precondition_failed");
   CHECK(status("a", {{"If-Modified-Since", "Thu, 01 Jan 2015 00:00:00 GMT"}}) == "200");
   CHECK(status("a", {{"Range", "bytes=0-3"}}) == "206");
+}
+
+TEST_CASE("a document or a counter ignores conditions on dates") {
+  for (const Type type : {Type::document, Type::counter}) {
+    Typed node(type);
+    node.store("1");
+    node.coordinator.found->values.front().modified = 1'500'000'000'000'000;  // in 2017
+    CHECK(node.outcome(HttpMethod::get, "", "",
+                       {{"If-Modified-Since", "Wed, 01 Jan 2020 00:00:00 GMT"}}) == "200");
+    CHECK(node.outcome(HttpMethod::get, "", "",
+                       {{"If-Unmodified-Since", "Thu, 01 Jan 2015 00:00:00 GMT"}}) == "200");
+    CHECK(node.outcome(HttpMethod::get, "", "", {{"If-None-Match", R"("ab")"}}) == "304");
+  }
+}
+
+TEST_CASE("a bucket of values rejects a request that expects another type") {
+  Typed node(Type::value);
+  const std::string wrong = "409 wrong_type";
+  CHECK(node.outcome(HttpMethod::put, "", "{}", {{"Ouro-Type", "document"}}) == wrong);
+  CHECK(node.outcome(HttpMethod::del, "", "", {{"Ouro-Type", "counter"}}) == wrong);
+  CHECK(node.outcome(HttpMethod::get, "", "", {{"Ouro-Type", "set"}}) == wrong);
+  CHECK(node.outcome(HttpMethod::post, "?add=1", "", {{"Ouro-Type", "counter"}}) == wrong);
+  CHECK_FALSE(node.wrote());
+}
+
+TEST_CASE("a batch has no more keyed writes to a typed key than the key remembers") {
+  const auto adds = [](unsigned count, bool own_keys) {
+    nlohmann::json body;
+    for (unsigned i = 0; i < count; ++i) {
+      nlohmann::json add{{"op", "add"}, {"bucket", "b"}, {"key", "k"}, {"by", 1}};
+      if (own_keys) add["idempotency_key"] = std::to_string(i);
+      body["ops"].push_back(std::move(add));
+    }
+    return body.dump();
+  };
+  Typed node(Type::counter);
+  node.coordinator.written->sum = "1";
+  const Headers keyed{{"Idempotency-Key", "once"}};
+  CHECK(node.ask(HttpMethod::post, "/v1/batch", adds(257, false), keyed).status == 413);
+  CHECK(node.post("/v1/batch", adds(257, true))["code"] == "batch_too_large");
+  CHECK_FALSE(node.wrote());
+  CHECK(node.ask(HttpMethod::post, "/v1/batch", adds(256, false), keyed).status == 200);
+  CHECK(node.ask(HttpMethod::post, "/v1/batch", adds(257, false)).status == 200);
+}
+
+TEST_CASE("a page of a set reads as many primaries as its bucket demands") {
+  Typed node(Type::set);
+  node.set_quorum(&cluster::BucketProperties::pr, 3);
+  node.list_next({"a"});
+  CHECK(header(node.ask(HttpMethod::get, path), "Ouro-Replicas") == "3/3");
+  CHECK(node.lister.asked.back().r == 3U);
+}
+
+TEST_CASE("the delete of a set needs no majority if its bucket has w=1") {
+  Typed node(Type::set);
+  node.set_quorum(&cluster::BucketProperties::w, 1);
+  node.ask(HttpMethod::del, path);
+  CHECK(node.lister.asked.back().partial);
+  node.ask(HttpMethod::del, path + "?w=2");
+  CHECK_FALSE(node.lister.asked.back().partial);
+}
+
+TEST_CASE("the update of a set knows the pw of its bucket, which raises w") {
+  Typed node(Type::set);
+  node.set_quorum(&cluster::BucketProperties::pw, 2);
+  CHECK(node.outcome(HttpMethod::patch, "?w=1", R"({"add":["a","b"]})") == "204");
+  REQUIRE(node.coordinator.had_put);
+  CHECK(node.coordinator.had_put->terms.pw == 2U);
+  CHECK(node.coordinator.had_put->w == 2U);
 }
 
 TEST_CASE("a set is located where its members are") {

@@ -172,6 +172,9 @@ class Types(Users, ClusterTest):
             for bucket in buckets:
                 self.assert_problem(self.ask(method, bucket, query, body), 409, "wrong_type")
         self.assert_problem(self.ask("PATCH", "document", "", {"add": ["a"]}, {"Ouro-Type": "set"}), 409, "wrong_type")
+        for bucket in ("plain", "strong"):
+            self.assert_problem(self.ask("PUT", bucket, "", "{}", {"Ouro-Type": "document"}), 409, "wrong_type")
+            self.assert_problem(self.ask("DELETE", bucket, "", None, {"Ouro-Type": "counter"}), 409, "wrong_type")
         self.assert_problem(self.ask("POST", "plain", "?add=1"), 400, "cas_needs_strong")
         self.assert_problem(self.ask("POST", "strong", "?add=1&w=2"), 400, "bad_parameter")
         self.assert_problem(self.ask("GET", "strong", "?limit=1"), 400, "bad_parameter")
@@ -385,6 +388,22 @@ class Roles(Audited):
         self.assertEqual(sorted(each["verb"] for each in records["batch-403"] if each["event"] == "denial"),
                          ["delete", "read"])
         self.assertNotIn("-secret", json.dumps(audit_records(self.audit)))
+
+    def test_a_watch_of_sets_needs_read(self):
+        self.start()
+        for name in ("set", "counter"):
+            self.expect(201, send(self.admin, "PUT", f"/v1/buckets/{name}", {"type": name, "watch": True}))
+        for name, verbs, status in (("watcher", ["watch"], 403), ("reader", ["watch", "read"], 200)):
+            client = self.as_user(self.add_user(name, [{"bucket": "*", "verbs": verbs}])["token"])
+            self.expect(status, client.ask("GET", "/v1/watch/set?feed=longpoll&timeout=100"))
+            self.expect(200, client.ask("GET", "/v1/watch/counter?feed=longpoll&timeout=100"))
+
+    def test_each_member_of_a_patch_counts_against_the_rate_limit(self):
+        self.start()
+        self.expect(201, send(self.admin, "PUT", "/v1/buckets/set", {"type": "set"}))
+        client = self.as_user(self.add_tenant("slow", "set", rate_limit=10)["token"])
+        self.expect(204, send(client, "PATCH", "/v1/kv/set/slow/k", {"add": [str(i) for i in range(500)]}))
+        self.assert_problem(client.get("slow/k", "set"), 429, "rate_limited")
 
 
 if __name__ == "__main__":

@@ -248,6 +248,12 @@ void Transfer::let_last_writer_win() {
   metadata_->set(make_test_view(level_, arcs, false, cluster::Conflicts::lww));
 }
 
+void Transfer::set_bucket_type(cluster::BucketType type) {
+  cluster::ViewParts parts = view().parts();
+  parts.defaults.type = type;
+  metadata_->set(cluster::View(std::move(parts)));
+}
+
 void Transfer::part_bucket() {
   metadata_->set(make_test_view(level_, arcs, true));
   for (auto& [id, host] : hosts_) {

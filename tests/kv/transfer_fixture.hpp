@@ -169,6 +169,7 @@ class Transfer {
   /// From now on "bucket" has replicas of its own, and whatever began before is refused.
   void part_bucket();
   void let_last_writer_win();
+  void set_bucket_type(cluster::BucketType type);
   const cluster::View& view() const { return *metadata_->view(); }
 
   sim::Scheduler scheduler;

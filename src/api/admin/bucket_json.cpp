@@ -5,6 +5,7 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/text.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/counter_slots.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -51,7 +52,6 @@ void add_properties(Json& object, const BucketProperties& properties) {
   object["siblings_max"] = properties.siblings_max;
   object["value_max"] = properties.value_max;
   object["placement"] = properties.placement;
-  object["type"] = cluster::name(properties.type);
 }
 
 /// Numbers that are too large stay too large, for the cluster to refuse.
@@ -173,6 +173,8 @@ void add_warnings(Json& object, const cluster::State& state, const BucketPropert
 void add_bucket(Json& object, const cluster::State& state, std::string_view name,
                 const BucketProperties& properties) {
   add_properties(object, properties);
+  // Clients send the properties back, and a node of release 0.2.0 rejects this one.
+  if (state.feature_level >= cluster::types_level) object["type"] = cluster::name(properties.type);
   add_warnings(object, state, properties);
   add_change(object, state, name);
 }

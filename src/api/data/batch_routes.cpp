@@ -9,6 +9,7 @@
 #include "api/http/header_policy.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
+#include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/targets.hpp"
 #include "runtime/coroutine.hpp"
@@ -86,6 +87,31 @@ std::optional<Problem> problem_with_value_headers(const Call& call,
   if (has(HttpMethod::put) || has(HttpMethod::patch) || has(HttpMethod::post))
     narrowed.headers = "Idempotency-Key";
   return problem_with_headers(call.request.head, narrowed);
+}
+
+bool has_idempotency_key(const BatchItem& item) {
+  return std::ranges::any_of(item.fields,
+                             [](const auto& field) { return field.first == "Idempotency-Key"; });
+}
+
+/// A typed key remembers kv::receipts_max requests, so a resent batch with more would be applied
+/// twice. `all_keyed`: the batch has an idempotency key for all of its writes.
+std::optional<Problem> problem_with_keyed_writes(const Services& services,
+                                                 const std::vector<BatchItem>& items,
+                                                 bool all_keyed) {
+  if (items.size() <= kv::receipts_max) return std::nullopt;
+  std::map<std::pair<std::string_view, std::string_view>, std::size_t> counts;
+  for (const BatchItem& item : items) {
+    if (item.problem || item.method == HttpMethod::get) continue;
+    if (!all_keyed && !has_idempotency_key(item)) continue;
+    if (bucket_kind(services, item.name.bucket).type == cluster::BucketType::value) continue;
+    if (++counts[{item.name.bucket, item.name.key}] > kv::receipts_max)
+      return Problem(413, "batch_too_large",
+                     "a batch may have at most " + std::to_string(kv::receipts_max) +
+                         " writes with idempotency keys to one document, counter or set: "
+                         "combine them, or split the batch");
+  }
+  return std::nullopt;
 }
 
 /// A denied operation is reported in its place, and the others are carried out.
@@ -208,9 +234,8 @@ Task<void> share_idempotency_key(std::string key, std::vector<BatchItem>& items)
   SharedBytes bytes(std::move(key));
   const std::string digest = co_await sha256(std::move(bytes));
   const std::string stem = encode_base64(digest, Base64::url) + ".";
-  const auto is_key = [field](const auto& each) { return each.first == field; };
   for (std::size_t i = 0; i < items.size(); ++i)
-    if (items[i].method != HttpMethod::get && std::ranges::none_of(items[i].fields, is_key))
+    if (items[i].method != HttpMethod::get && !has_idempotency_key(items[i]))
       items[i].fields.emplace_back(field, stem + std::to_string(i));
 }
 
@@ -226,9 +251,11 @@ Task<HttpResponse> run_batch(Call call) {
   std::size_t size = 0;
   for (const BatchItem& item : *items) size += item.value.size();
   if (size > kv::batch_size_max) co_return problem_response(too_large(), call.asked);
+  const bool all_keyed = !fields->idempotency_key.empty();
+  if (const auto problem = problem_with_keyed_writes(call.services, *items, all_keyed))
+    co_return problem_response(*problem, call.asked);
   authorize_operations(call, *items);
-  if (!fields->idempotency_key.empty())
-    co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
+  if (all_keyed) co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
 
   std::vector<BatchResult> results(items->size());
   Keys keys;

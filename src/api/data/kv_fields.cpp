@@ -36,6 +36,7 @@ constexpr std::array known{
     Known{"Prefer", &KvFields::prefer},
     Known{"If-Fence", &KvFields::if_fence},
     Known{"Ouro-Lease", &KvFields::lease},
+    Known{"Ouro-Type", &KvFields::bucket_type},
 };
 
 Problem repeated(std::string_view name) {

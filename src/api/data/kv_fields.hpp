@@ -25,6 +25,7 @@ struct KvFields {
   std::string_view prefer;
   std::string_view if_fence;
   std::string_view lease;
+  std::string_view bucket_type;  ///< Ouro-Type.
 
   std::string_view accept;
   std::string_view if_match;

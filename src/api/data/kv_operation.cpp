@@ -74,6 +74,10 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const cluster::View& view) {
   Checked<KvFields> fields = read_fields(request.head);
   if (!fields) return fields.error();
+  if (fields->bucket_type.data() != nullptr)
+    if (auto problem = problem_with_expected_type(fields->bucket_type, name.bucket,
+                                                  view.bucket(name.bucket).type))
+      return *std::move(problem);
   const bool reads =
       request.head.method == HttpMethod::get || request.head.method == HttpMethod::head;
   if (const char* const header = reads ? nullptr : strong_only_header(*fields))

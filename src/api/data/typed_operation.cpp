@@ -67,6 +67,13 @@ Problem wrong_type(std::string_view what, std::string_view bucket, cluster::Buck
   return {409, "wrong_type", std::move(detail)};
 }
 
+std::optional<Problem> problem_with_expected_type(std::string_view expected,
+                                                  std::string_view bucket,
+                                                  cluster::BucketType type) {
+  if (expected.data() == nullptr || expected == cluster::name(type)) return std::nullopt;
+  return wrong_type("the type in the header Ouro-Type", bucket, type);
+}
+
 std::optional<Problem> problem_with_set_parameters(const Query& query, std::string_view bucket,
                                                    cluster::BucketType type) {
   if (type == cluster::BucketType::set) return std::nullopt;
@@ -83,10 +90,6 @@ std::optional<Problem> problem_with_set_parameters(const Query& query, std::stri
 Checked<KvOrder> read_typed_order(Call& call, cluster::BucketType type) {
   if (const std::string_view write = unsupported_write(call, type); !write.empty())
     return wrong_type(write, call.name.bucket, type);
-  // The patch of a set is also a valid patch of a document, so a client can state which it means.
-  const std::string_view expected = call.request.head.field("Ouro-Type");
-  if (expected.data() != nullptr && expected != cluster::name(type))
-    return wrong_type("the type in the header Ouro-Type", call.name.bucket, type);
   Checked<KvOrder> order =
       read_order(call.request, kv::KeyName(call.name), call.query, *call.services.metadata.view());
   if (!order) return order;

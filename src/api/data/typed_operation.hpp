@@ -17,6 +17,12 @@ namespace ouro::api {
 /// 409 wrong_type. `what` is the operation that the bucket lacks.
 Problem wrong_type(std::string_view what, std::string_view bucket, cluster::BucketType type);
 
+/// wrong_type if `expected`, the header Ouro-Type, is present and names another type. Clients send
+/// it because one request can be valid for several types, such as the patch of a set.
+std::optional<Problem> problem_with_expected_type(std::string_view expected,
+                                                  std::string_view bucket,
+                                                  cluster::BucketType type);
+
 /// Rejects `member`, `limit` and `cursor` unless the type is `set`. Problems: wrong_type, or
 /// bad_parameter for the last two in a bucket of plain values.
 std::optional<Problem> problem_with_set_parameters(const Query& query, std::string_view bucket,

@@ -9,6 +9,8 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/sets.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -52,12 +54,18 @@ Task<HttpResponse> rendered_response(const TypedRequest& request, kv::Outcome<kv
   co_return response;
 }
 
+/// A merged value can change without a later date: a part expires, or an older write arrives.
+void ignore_date_conditions(KvFields& fields) {
+  fields.if_modified_since = fields.if_unmodified_since = {};
+}
+
 Task<HttpResponse> get_composite(TypedRequest& request, kv::Get get) {
   const std::string_view absent = request.type == cluster::BucketType::document
                                       ? "the document does not exist: PUT or PATCH creates it"
                                       : "the counter does not exist: POST KEY?add=N creates it";
   kv::Outcome<kv::Found> found =
       co_await request.call.services.coordinator.get(std::move(get), &request.journey);
+  ignore_date_conditions(request.order.fields);
   co_return co_await rendered_response(request, std::move(found), absent);
 }
 
@@ -108,9 +116,10 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
   if (!paging) co_return problem_response(paging.error(), call.asked);
   const bool is_first = paging->cursor.empty();
   kv::Found found = set_page_quorum(*call.services.metadata.view(), get);
+  const unsigned pr = get.pr.value_or(call.services.metadata.view()->bucket(get.name.bucket).pr);
   kv::MemberList list{std::move(get.name), paging->limit, std::move(paging->cursor), get.r,
                       get.deadline};
-  if (get.pr) list.r = found.answered;
+  if (pr > 0) list.r = found.answered;
   const kv::Outcome<kv::Members> page = co_await request.sets.list(std::move(list));
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   if (!is_first || page->more || !page->members.empty()) {
@@ -118,7 +127,7 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
     const std::string digest = co_await sha256(body);
     found.values.push_back({body, "application/json", to_hex(digest.substr(0, etag_bytes))});
   }
-  request.order.fields.if_modified_since = request.order.fields.if_unmodified_since = {};
+  ignore_date_conditions(request.order.fields);
   HttpResponse response = co_await rendered_response(request, std::move(found),
                                                      "the set does not exist: it has no members");
   drop_last_modified(response);
@@ -142,6 +151,20 @@ void complete_set_outcome(kv::Outcome<kv::Written>& written, const Call& call) {
   written->epoch = view->epoch();
 }
 
+/// kv::Sets plans its reads by w and pw but does not know the bucket, so the bucket's values are
+/// made explicit where they matter. The quorum of each write stays the same.
+void inherit_set_quorums(const Call& call, std::optional<unsigned>& w, kv::WriteTerms& terms) {
+  const auto view = call.services.metadata.view();
+  const cluster::BucketProperties& bucket = view->bucket(call.name.bucket);
+  if (!terms.pw && bucket.pw > 0) {
+    const kv::KeyName stored{call.name.bucket, kv::member_key(call.name.key, "")};
+    const std::size_t replicas = kv::place(view, stored).replicas.writes.size();
+    terms.pw = std::min(bucket.pw, static_cast<unsigned>(replicas));
+    if (w) w = std::max(*w, *terms.pw);
+  }
+  if (!w && bucket.w == 1 && terms.pw.value_or(0) <= 1) w = 1U;
+}
+
 Task<HttpResponse> update_composite(TypedRequest& request, kv::Put put) {
   const kv::Update update = put.update;
   const kv::Outcome<kv::Written> written =
@@ -157,6 +180,9 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
   if (!problem && !update.remove.empty())
     problem = check_key(call, Verb::remove, call.name.bucket, call.name.key);
   if (problem) co_return problem_response(*problem, call.asked);
+  charge_operations(call,
+                    std::min(update.add.size() + update.remove.size(), kv::set_update_members_max));
+  inherit_set_quorums(call, update.w, update.terms);
   kv::Outcome<kv::Written> written =
       co_await request.sets.update(std::move(update), &request.journey);
   complete_set_outcome(written, call);
@@ -164,10 +190,11 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
 }
 
 Task<HttpResponse> delete_typed(TypedRequest& request, kv::Remove remove) {
+  const bool is_set = request.type == cluster::BucketType::set;
+  if (is_set) inherit_set_quorums(request.call, remove.w, remove.terms);
   Task<kv::Outcome<kv::Written>> removal =
-      request.type == cluster::BucketType::set
-          ? request.sets.remove(std::move(remove))
-          : request.call.services.coordinator.remove(std::move(remove), &request.journey);
+      is_set ? request.sets.remove(std::move(remove))
+             : request.call.services.coordinator.remove(std::move(remove), &request.journey);
   kv::Outcome<kv::Written> written = co_await std::move(removal);
   complete_set_outcome(written, request.call);
   co_return response_of(written, request.call.asked);

@@ -128,11 +128,12 @@ Task<HttpResponse> watch_bucket(Call call) {
   if (!terms) co_return problem_response(terms.error(), call.asked);
   if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))
     co_return problem_response(*denied, call.asked);
-  if (terms->watch.values)
+  const BucketKind kind = bucket_kind(call.services, call.name.bucket);
+  // The events of a set name its members, which are its content.
+  if (terms->watch.values || kind.type == cluster::BucketType::set)
     if (auto denied = check_range(call, Verb::read, terms->watch.bucket, terms->watch.prefix))
       co_return problem_response(*denied, call.asked);
-  const auto open =
-      is_strong_bucket(call.services, call.name.bucket) ? shard_changes : replica_changes;
+  const auto open = kind.is_strong ? shard_changes : replica_changes;
   OpenedChanges source = co_await open(call.services, std::move(terms->watch));
   if (!source) co_return problem_response(source.error(), call.asked);
   if (terms->long_poll) co_return co_await long_poll(call, **source, terms->timeout);

@@ -40,13 +40,18 @@ std::optional<Problem> read_conditions(const Call& call, const KvFields& fields,
 }
 
 Checked<KeyRequest> read_key_request(Call& call, KeyVerb verb) {
+  constexpr cluster::BucketType type = cluster::BucketType::value;
   Checked<strong::Target> target = strong_target(call);
-  if (!target) return target.error();
-  if (auto problem =
-          problem_with_set_parameters(call.query, call.name.bucket, cluster::BucketType::value))
+  // An add that is meant for a counter also comes here if the bucket is not strong.
+  if (!target)
+    return problem_with_expected_type(call.request.head.field("Ouro-Type"), call.name.bucket, type)
+        .value_or(target.error());
+  if (auto problem = problem_with_set_parameters(call.query, call.name.bucket, type))
     return *std::move(problem);
   Checked<KvFields> fields = read_fields(call.request.head);
   if (!fields) return fields.error();
+  if (auto problem = problem_with_expected_type(fields->bucket_type, call.name.bucket, type))
+    return *std::move(problem);
   if (fields->context.data() != nullptr)
     return Problem(400, "bad_context",
                    "a strong bucket has no contexts: send If-Match with the ETag that you read");

@@ -21,13 +21,14 @@ constexpr std::size_t findings_max = 20;
 /// In one comparison: a disk that lost much would fill the log with the names of its keys.
 constexpr std::size_t keys_named = 100;
 
+/// Omits the member of a set, which is data: findings are shown without the permission `read`.
 std::string text_of(const std::string& data_key, const cluster::View& view) {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return "a malformed key";
   const std::string bucket = std::string(key->bucket) + "/";
   if (view.bucket(key->bucket, key->generation).type == cluster::BucketType::set)
     if (const std::optional<SetMember> parts = split_member_key(key->key))
-      return bucket + parts->set + " (member " + parts->member + ")";
+      return bucket + parts->set;
   return bucket + std::string(key->key);
 }
 

@@ -60,7 +60,7 @@ class ListPath final : public Lister {
 
   Task<std::optional<Failure>> take_typed(Run& run, MergedArc& arc, bool backwards,
                                           std::vector<ListItem>& items);
-  Task<std::optional<Failure>> take_set_names(Run& run, ToldNames& told,
+  Task<std::optional<Failure>> take_set_names(Run& run, ToldNames& names,
                                               std::vector<ListItem>& items);
   Task<std::optional<Failure>> take_sets(Run& run, const SetRows& layout, SetCandidates& found,
                                          bool backwards, std::vector<ListItem>& items);

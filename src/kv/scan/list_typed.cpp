@@ -62,20 +62,20 @@ Task<std::optional<Failure>> ListPath::take_typed(Run& run, MergedArc& arc, bool
   co_return std::nullopt;
 }
 
-// May move `told.end`.
-Task<std::optional<Failure>> ListPath::take_set_names(Run& run, ToldNames& told,
+// May move `names.end`.
+Task<std::optional<Failure>> ListPath::take_set_names(Run& run, ToldNames& names,
                                                       std::vector<ListItem>& items) {
   const bool backwards = run.request.reverse;
-  parts_.with.statistics.scanned_keys.add(told.names.size());
+  parts_.with.statistics.scanned_keys.add(names.names.size());
   std::vector<SetCandidate> members;
-  members.reserve(told.names.size());
-  for (ToldName& name : told.names)
+  members.reserve(names.names.size());
+  for (ToldName& name : names.names)
     members.push_back(
         {std::move(name.key.name), name.agreed && has_live_value(name.key.live, run.now)});
   const SetRows layout;
-  SetCandidates found = group_by_set(layout, members, std::move(told.end), backwards);
+  SetCandidates found = group_by_set(layout, members, std::move(names.end), backwards);
   auto failure = co_await take_sets(run, layout, found, backwards, items);
-  told.end = std::move(found.end);
+  names.end = std::move(found.end);
   co_return failure;
 }
 

@@ -1,5 +1,6 @@
 // Copies that differ although their clocks agree are found and named, never merged away.
 #include "kv/model/retries.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "kv/model/types/share.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/tables.hpp"
@@ -108,6 +109,18 @@ TEST_CASE("a difference hides none of those that come after it", "[repair]") {
   t.scheduler.run_for(1min);
   CHECK(t.names("bucket/k0000007 is different"));
   CHECK(t.names("bucket/k1000000 is different"));
+}
+
+TEST_CASE("a finding names a set and never its member", "[repair]") {
+  Scrubbed t;
+  t.set_bucket_type(cluster::BucketType::set);
+  const std::string member = member_key("cart", "secret");
+  const ring::Token token = ring::first_token(arc1.arc, arc1.arc_count()) + 100;
+  Scrubbed::store(t.b(), data_key({token, "bucket", 1, member}), t.b().read(7).object);
+  t.scheduler.run_for(4min);
+  CHECK(t.names("bucket/cart is different"));
+  for (const std::string& finding : t.findings())
+    CHECK(finding.find("secret") == std::string::npos);
 }
 
 void make_share(Sibling& sibling, CounterValue total) {

@@ -59,6 +59,8 @@ class Command:
                 self.operands.append(OPERANDS.get(re.match("[A-Z]+", word)[0], KEY))
         if path == ("bucket", "set"):
             self.operands = [BUCKET, OPERANDS["PROPERTY"]]
+        if path in (("members", "add"), ("members", "remove")):
+            self.operands.append(KEY)
 
     def words(self, *flags):
         return [*self.path, *self.flags, *flags, *(["--", *self.operands] if self.operands else [])]
@@ -94,7 +96,7 @@ class Recorder(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer)
 
-    do_GET = do_PUT = do_POST = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = serve
 
     def log_message(self, *_):
         pass

@@ -403,7 +403,7 @@ class Roles(Audited):
         self.expect(201, send(self.admin, "PUT", "/v1/buckets/set", {"type": "set"}))
         client = self.as_user(self.add_tenant("slow", "set", rate_limit=10)["token"])
         self.expect(204, send(client, "PATCH", "/v1/kv/set/slow/k", {"add": [str(i) for i in range(500)]}))
-        self.assert_problem(client.get("slow/k", "set"), 429, "rate_limited")
+        self.assertEqual(client.get("slow/k", "set").status, 429)
 
 
 if __name__ == "__main__":

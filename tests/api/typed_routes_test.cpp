@@ -26,7 +26,7 @@ struct Typed : Bench {
   std::string outcome(HttpMethod method, const std::string& query = {}, std::string body = {},
                       Headers headers = {}) {
     const HttpResponse response = ask(method, path + query, std::move(body), std::move(headers));
-    const std::string status = std::to_string(response.status);
+    std::string status = std::to_string(response.status);
     if (response.status < 400) return status;
     return status + " " + nlohmann::json::parse(response.body.view()).value("code", "");
   }

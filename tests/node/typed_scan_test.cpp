@@ -99,7 +99,8 @@ struct Typed {
     return on(n1, all.update(std::move(request), nullptr));
   }
   void add(const std::string& set, Names members) {
-    REQUIRE(update(set, std::move(members)).has_value());
+    const auto updated = update(set, std::move(members));
+    REQUIRE(updated.has_value());
   }
   kv::Outcome<kv::Members> page(const std::string& set, std::size_t limit,
                                 const std::string& cursor = {}) {
@@ -130,7 +131,8 @@ struct Typed {
     put.name = {"b", key};
     put.value = SharedBytes(std::string(text));
     put.update = text.starts_with('{') ? kv::Update::patch : kv::Update::add;
-    REQUIRE(as_client(cluster.put(at, std::move(put), 5s)).has_value());
+    const auto written = as_client(cluster.put(at, std::move(put), 5s));
+    REQUIRE(written.has_value());
   }
   void remove(const std::string& key) {
     REQUIRE(as_client(cluster.remove(n1, {"b", key}, std::nullopt, 5s)).has_value());

@@ -166,6 +166,31 @@ TEST_CASE("a write without a context replaces one that its coordinator has misse
   CHECK(t.has_repeated(n1) == (kind == "default"));
 }
 
+TEST_CASE("a write that continues in a new epoch replaces what has arrived meanwhile", "[order]") {
+  unsigned tried = 0;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    Replicas replicas(seed);
+    SimCluster& world = replicas.cluster;
+    const kv::Placed placed = kv::place(world.node(n1).metadata().view(), {"b", "k"});
+    const NodeId coordinator = placed.replicas.writes[0];
+    const NodeId other = placed.replicas.writes[1];
+    // The coordinator hears of the first write and of the fence only after it has sent its frames.
+    world.network().clog(other, coordinator, 600ms);
+    world.network().clog(placed.replicas.writes[2], coordinator, 600ms);
+    replicas.begin(other, put_of("old"));
+    world.scheduler().run_for(100ms);
+    if (!world.carry_out(other, cluster::SealBoots(), 200ms).has_value()) continue;  // it leads
+    ++tried;
+    const kv::Put put{{"b", "k"}, SharedBytes(std::string("new")), "text/plain", {}, {}, {}};
+    succeeded(sim::run(world.scheduler(), sim::outside, world.put(coordinator, put, 3s), 10s)
+                  .value()
+                  .value());
+    CHECK(replicas.values(other, 3) == Values{"new"});
+  }
+  CHECK(tried >= 4);
+}
+
 TEST_CASE("overlapping writes through one coordinator are not repeated", "[order]") {
   Replicas t;
   t.cluster.network().set_quality({.least = 1ms, .most = 80ms});

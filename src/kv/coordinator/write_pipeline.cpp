@@ -27,6 +27,10 @@ constexpr Duration look_first_timeout = std::chrono::milliseconds(500);
 /// responds sooner (kv/flow/door.hpp).
 Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadline - now) / 4; }
 
+bool is_same_or_later_write(const Dot& dot, const Dot& write) {
+  return dot.actor == write.actor && dot.counter >= write.counter;
+}
+
 }  // namespace
 
 /// The writes of one call of start(), with one timer for all their timeouts.
@@ -492,8 +496,15 @@ Task<void> WritePipeline::renew(WritePtr write) {
   renewed->demands = *demands;
   renewed->local.frame = {
       held->object.live, filled_context(held->object, held->seen), {write->local.dot}};
+  // The new frame covers values that have arrived here since, so no other vote would report them.
+  writing::Answer own{with_.self, {}};
+  const auto is_missed = [&write](const Sibling& value) {
+    return !value.removed && !is_same_or_later_write(value.dot, write->local.dot);
+  };
+  if (write->lookup == Lookup::votes && std::ranges::any_of(held->object.live, is_missed))
+    own.context = renewed->local.frame.context;
   replicate(renewed, with_.loop.clock().now());
-  on_answer(renewed, {with_.self, {}});
+  on_answer(renewed, own);
 }
 
 }  // namespace ouro::kv

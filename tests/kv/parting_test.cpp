@@ -205,6 +205,22 @@ TEST_CASE("a node that stands in for others mints no dot twice when a bucket par
   CHECK(after != before);
 }
 
+TEST_CASE("a fallback node does not coordinate once others have closed its boot", "[parting]") {
+  Transfer t;
+  const auto coordinate = [&t](const DotSet& seen_by_others) {
+    LocalWrite write = t.j().write_of(1, "v");
+    write.elsewhere = LocalObject{{}, seen_by_others, {}};
+    return t.j().run(t.j().home().writer().coordinate(std::move(write)));
+  };
+  const Result<Coordinated> first = coordinate({});
+  REQUIRE(first);
+  DotSet closed;
+  closed.add_closed(first->dot.actor);
+  const Result<Coordinated> second = coordinate(closed);
+  REQUIRE_FALSE(second);
+  CHECK(second.error().code == ErrorCode::unreachable);
+}
+
 // What many keys got at once is named by nobody: until it is durable a frame has to say all.
 TEST_CASE("a write after the parting covers what was on its way to the disk then", "[parting]") {
   Transfer t;

@@ -210,6 +210,22 @@ TEST_CASE("a node that leaves first hands on what it keeps for others") {
   for (const NodeId node : owners) CHECK(c.get(node, "k", 1) == "v");
 }
 
+TEST_CASE("a removed node that still runs does not coordinate as a fallback node") {
+  Cluster c(5);
+  const NodeId removed{5};
+  REQUIRE(c.cluster.carry_out(n1, cluster::StageLeave{removed}, 5s).has_value());
+  const auto plan = c.cluster.plan(n1, 5s);
+  REQUIRE(plan.has_value());
+  REQUIRE(c.cluster.commit(n1, plan->hash, 5s).has_value());
+  REQUIRE(c.cluster.wait(
+      60s, [&] { return c.cluster.node(removed).metadata().view()->node(removed) == nullptr; }));
+  for (const NodeId node : c.owners("k")) c.cluster.kill(node);
+  c.wait(3s);
+  const auto written = c.put(removed, "k", "v", 1);
+  REQUIRE_FALSE(written.has_value());
+  CHECK((written.error().retryable && !written.error().indeterminate));
+}
+
 // Everybody who stays owns the keys, so nobody else could keep them.
 TEST_CASE("a node leaves though one that it keeps writes for is dead") {
   Cluster c(4);

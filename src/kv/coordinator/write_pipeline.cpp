@@ -27,6 +27,10 @@ constexpr Duration look_first_timeout = std::chrono::milliseconds(500);
 /// responds sooner (kv/flow/door.hpp).
 Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadline - now) / 4; }
 
+/// A removed node's boots may be sealed at any time, and the fence stops only operations of earlier
+/// epochs. A dot that it sent in a later one would be acknowledged and count as dead (R15).
+bool is_removed(const Placed& placed, NodeId self) { return placed.view->node(self) == nullptr; }
+
 bool is_same_or_later_write(const Dot& dot, const Dot& write) {
   return dot.actor == write.actor && dot.counter >= write.counter;
 }
@@ -264,7 +268,8 @@ void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failu
   const bool stands_in = write->demands.sloppy && !needs_majority(write->lookup) &&
                          write->placed.bucket->type != cluster::BucketType::counter &&
                          !writing::is_stale(failure) && !writing::is_full(failure) &&
-                         !write->placed.replicas.contains(with_.self);
+                         !write->placed.replicas.contains(with_.self) &&
+                         !is_removed(write->placed, with_.self);
   if (!stands_in) return fail(write, failure);
   local_.push_back(write);
   schedule_flush();
@@ -484,7 +489,8 @@ Task<void> WritePipeline::renew(WritePtr write) {
   } while (!cluster::takes_values(*placed.bucket));
   const Outcome<WriteDemands> demands = settle_terms(write->order.w, write->order.terms,
                                                      *placed.bucket, placed.replicas.writes.size());
-  if (!demands || placed.data_key != write->placed.data_key) co_return write->finish(changed);
+  if (!demands || placed.data_key != write->placed.data_key || is_removed(placed, with_.self))
+    co_return write->finish(changed);
   const Deadline until{&with_.loop.clock(), write->deadline};
   const Result<LocalObject> held = co_await with_.reader.read(placed.arc, placed.data_key, until);
   if (!held || write->phase == writing::Phase::done) co_return write->finish(changed);

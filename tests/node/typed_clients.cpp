@@ -108,6 +108,7 @@ class TypedClients::Clients {
     bool strict = false;
     std::string idempotency_key{};
     bool in_progress = false;
+    std::optional<unsigned> w{};
   };
   struct Key {
     TypedHistory history;
@@ -163,6 +164,22 @@ class TypedClients::Clients {
       const std::optional<NodeId> other = some_node();
       if (!other || !knows_typed_bucket(cluster_, *other, type) || random_.one_in(4)) break;
       co_await write(key, index, *other);
+    }
+    if (type == Type::counter && key.history.writes[index].removes_all)
+      co_await increment_everywhere(key);
+  }
+
+  /// With w=1, so that a node which is cut off continues the share that a delete has just removed.
+  Task<void> increment_everywhere(Key& key) {
+    const std::vector<NodeId> nodes = cluster_.serving();
+    for (const NodeId at : nodes) {
+      const std::size_t index = key.sent.size();
+      if (index >= TypedHistory::counter_writes_max) break;
+      if (std::ranges::count(cluster_.serving(), at) == 0) continue;
+      if (!knows_typed_bucket(cluster_, at, Type::counter)) continue;
+      key.history.writes.push_back({TypedHistory::increment(index)});
+      key.sent.emplace_back().w = 1;
+      co_await write(key, index, at);
     }
   }
 
@@ -258,6 +275,7 @@ class TypedClients::Clients {
     }
     std::string body = type == Type::counter ? write.stores.begin()->first : patch_text(write);
     kv::Put put{name_of(key), SharedBytes(std::move(body)), "", {}, {}, {}, terms, ttl};
+    put.w = key.sent[index].w;
     if (!write.removes_all)
       put.update = type == Type::counter ? kv::Update::add : kv::Update::patch;
     return cluster_.put(at, std::move(put), timeout);
@@ -277,6 +295,8 @@ class TypedClients::Clients {
     // The response does not say which replicas the scan for the members has read.
     if (key.history.type == Type::set && written.removes_all)
       attempt.ack = std::min(attempt.ack, Ack::minority);
+    // Its only copy may be on a node that is declared lost.
+    if (key.sent[index].w && attempt.ack == Ack::minority) attempt.ack = Ack::unknown;
     if (response && !*response) verify_failure(key, response->error());
     if (!response || !*response || key.history.type != Type::counter || written.removes_all)
       co_return;

@@ -66,7 +66,8 @@ Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& 
              NodeId self)
     : quorum_(quorum_of(placed, asked, demands)),
       waited_for_(others(placed.replicas, self)),
-      self_(self) {}
+      self_(self),
+      removed_(placed.view->node(self) == nullptr) {}
 
 void Tally::take(const Answer& answer) {
   // Each replica gives one final answer.
@@ -82,7 +83,9 @@ void Tally::take(const Answer& answer) {
     return quorum_.acknowledge(answer.node);
   }
   stale_ = stale_ || answer.status.error().code == ErrorCode::stale_epoch;
-  if (answer.holder) quorum_.acknowledge_hint(answer.node, *answer.holder);
+  // What a node keeps that is no member any more goes with it.
+  const bool lasts = answer.holder && !(removed_ && *answer.holder == self_);
+  if (lasts) quorum_.acknowledge_hint(answer.node, *answer.holder);
   if (!answer.early) quorum_.refuse(answer.node);
 }
 

@@ -28,7 +28,10 @@ if get_option('b_sanitize').contains('address')
       'kv/model/context', 'kv/model/dot', 'kv/model/dot_set', 'kv/model/dot_set_coding', 'kv/model/failure',
       'kv/model/object', 'kv/model/passed', 'kv/model/record', 'kv/model/retries', 'kv/model/shown',
       'kv/model/storage_key', 'kv/scan/cursor_seal', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/wire/bundle',
-      'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts'],
+      'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts',
+      'kv/model/merge', 'kv/model/stamp', 'kv/model/types/counter', 'kv/model/types/document',
+      'kv/model/types/json_value', 'kv/model/types/member_key', 'kv/model/types/rendered', 'kv/model/types/share',
+      'kv/model/types/typed_write'],
   }
   decoder_libraries = []
   foreach unit, names : decoder_units
@@ -49,7 +52,7 @@ if get_option('b_sanitize').contains('address')
       'cluster/cluster_wire', 'cluster/metadata_codec', 'cluster/swim_coding',
       'kv/bundle', 'kv/context', 'kv/dot_set', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hint',
       'kv/record', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/storage_key', 'kv/transfer_wire',
-      'kv/wire', 'raft/format']
+      'kv/types/counter', 'kv/types/document', 'kv/wire', 'raft/format']
     parser_tests += files('..' / name + '_test.cpp')
   endforeach
   suites += {'parsers': [parser_tests, [decoders, sim, json]]}

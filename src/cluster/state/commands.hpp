@@ -124,10 +124,10 @@ enum class BucketContent : std::uint8_t {
   unseen,
 };
 
-/// Configures a bucket. What has no keys begins anew where that is needed for n, placement and
-/// type. Where there are keys placement and type must stay, and other quorums or another n come
-/// into force when all that was acknowledged is where they ask for it: that is a change as one of
-/// nodes is, one at a time. Of `properties` generations and family are ignored: the log gives them.
+/// Configures a bucket. An empty one starts a new generation if its n, placement or type changes.
+/// One with keys must keep its placement and type; new quorums or a new n take effect through a
+/// topology change, one at a time. The log assigns generations and family, so those of `properties`
+/// are ignored.
 struct SetBucket {
   std::string name;
   BucketProperties properties;

@@ -184,7 +184,7 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   const std::uint64_t now = write.time->earliest;
   const DotSet passed = state_.fold_passed(arc, data_key, draft.object);
   result.existed = count_shown(draft.object, write.terms, now) > 0;
-  // R1: whatever others tell of this run, no dot is minted that anybody knows.
+  // R1: never allocate a dot that the clock already has, whichever node reported it.
   arc.counter = std::max(arc.counter, draft.seen.last_counter(parts_.self));
   if (counter_max - arc.counter < sibling_count_max)
     return not_registered();  // this node was removed

@@ -213,9 +213,9 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
   const auto undoes_delete = [&](const Sibling& value) {
     return has_receipt(value, missing) && follows_other_delete(value, replaced);
   };
-  const bool deleted = std::ranges::all_of(replaced, is_deleted) ||
-                       std::ranges::all_of(live, &Sibling::removed) ||
-                       std::ranges::any_of(live, undoes_delete);
+  const bool deleted =
+      std::ranges::all_of(replaced, is_deleted) || std::ranges::all_of(live, &Sibling::removed) ||
+      std::ranges::any_of(live, is_deleted) || std::ranges::any_of(live, undoes_delete);
   LateRecords late;
   Sibling& entry = late.entry;
   entry.removed = true;

@@ -70,8 +70,8 @@ Asked ask_others(const Collaborators& with, const Placed& placed, FetchOrder ord
   return asked;
 }
 
-Task<Outcome<DotSet>> merge_others(Collaborators with, Placed placed, Lookup lookup,
-                                   Instant deadline) {
+Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, Lookup lookup,
+                                     Instant deadline) {
   std::size_t enough = quorum_size(0, placed.replicas.reads.size());
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
@@ -113,13 +113,13 @@ Task<Outcome<DotSet>> merge_others(Collaborators with, Placed placed, Lookup loo
     if (!answer->kept) ++told;
   }
   if (told < enough) co_return quorum_not_met(told, enough, false);
-  co_return contexts;
+  co_return CaughtUp{std::move(contexts), told >= quorum_size(0, placed.replicas.reads.size())};
 }
 
-using Outcomes = Inbox<Outcome<DotSet>>;
+using Outcomes = Inbox<Outcome<CaughtUp>>;
 
-Task<void> tell(Task<Outcome<DotSet>> merging, std::shared_ptr<Outcomes> ended) {
-  Outcome<DotSet> outcome = co_await std::move(merging);
+Task<void> tell(Task<Outcome<CaughtUp>> merging, std::shared_ptr<Outcomes> ended) {
+  Outcome<CaughtUp> outcome = co_await std::move(merging);
   ended->send(std::move(outcome));
 }
 
@@ -127,12 +127,12 @@ Task<void> tell(Task<Outcome<DotSet>> merging, std::shared_ptr<Outcomes> ended) 
 
 // What others tell is merged on this node's disk, which may stand still for longer than anybody
 // waits. So that goes on by itself.
-Task<Outcome<DotSet>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
-                               Instant deadline) {
+Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
+                                 Instant deadline) {
   check(reads_first(lookup) && placed.replicas.contains(with.self));
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
   with.nursery.spawn(tell(merge_others(with, placed, lookup, deadline), ended));
-  std::optional<Outcome<DotSet>> outcome = co_await ended->next(deadline);
+  std::optional<Outcome<CaughtUp>> outcome = co_await ended->next(deadline);
   if (!outcome) co_return too_late(0, quorum_size(0, placed.replicas.reads.size()), false);
   co_return std::move(*outcome);
 }

@@ -8,13 +8,18 @@
 
 namespace ouro::kv {
 
+struct CaughtUp {
+  DotSet contexts;        ///< Of the responses.
+  bool majority = false;  ///< Whether a majority of the replicas responded.
+};
+
 /// Merges into this node's replica what others hold of the key, until a majority of the replicas,
 /// this one among them, have told; with Lookup::reachable fewer if no more can be reached. With
 /// Lookup::all the others get as long again as that took, and at least 100 ms. Where some cannot be
 /// reached, those that stand in for them are asked as well. Equal digests cost no data. Returns
 /// the contexts of the responses. It returns by `deadline`.
 /// Failures quorum_not_met, timeout: too few answered; nothing was written by anybody's order.
-Task<Outcome<DotSet>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
-                               Instant deadline);
+Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
+                                 Instant deadline);
 
 }  // namespace ouro::kv

@@ -121,6 +121,7 @@ WritePtr PendingWrite::successor() {
   next->slack = slack;
   next->lookup = lookup;
   next->repeats = repeats;
+  next->read_too_few = read_too_few;
   next->local = local;
   next->journey = journey;
   next->slot = slot;
@@ -150,6 +151,9 @@ Outcome<Written> PendingWrite::tally_outcome() const {
   written.acknowledged = static_cast<unsigned>(quorum.acknowledged());
   written.primaries = static_cast<unsigned>(quorum.primaries_acknowledged());
   written.replicas = static_cast<unsigned>(placed.replicas.writes.size());
+  // A majority would promise that the write has replaced every earlier one.
+  if (read_too_few && !order.context)
+    written.primaries = std::min(written.primaries, written.replicas / 2);
   written.epoch = placed.view->epoch();
   return written;
 }

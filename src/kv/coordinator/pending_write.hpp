@@ -77,6 +77,8 @@ struct PendingWrite {
   DotSet also_replaces;                    ///< For LocalWrite::also_replaces.
   /// It has taken effect once, and missed a value. This node carries it out again, under a new dot.
   bool repeats = false;
+  /// It was decided without a majority of the replicas, and their votes will not correct that.
+  bool read_too_few = false;
 
   // Commit and replicate.
   Coordinated local;

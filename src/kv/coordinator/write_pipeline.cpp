@@ -191,6 +191,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     order.last_resort = write->repeats;
   }
   write->typed = nullptr;
+  write->read_too_few = false;
   if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
     Outcome<std::shared_ptr<const TypedWrite>> typed = typed_write_of(order, *placed.bucket);
     if (!typed) return write->finish(typed.error());
@@ -347,10 +348,12 @@ Task<void> WritePipeline::prepare(WritePtr write) {
     check(!needs_majority(write->lookup));
     LocalObject held = co_await held_elsewhere(with_, placed, deadline);
     write->elsewhere = std::make_unique<LocalObject>(std::move(held));
+    write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
-    Outcome<DotSet> contexts = co_await catch_up(with_, placed, write->lookup, deadline);
-    if (!contexts) co_return reroute(write, contexts.error());
-    write->also_replaces = std::move(*contexts);
+    Outcome<CaughtUp> found = co_await catch_up(with_, placed, write->lookup, deadline);
+    if (!found) co_return reroute(write, found.error());
+    write->also_replaces = std::move(found->contexts);
+    write->read_too_few = !found->majority;
   } else if (looks_first(*write)) {
     if (!write->order.last_resort) co_return reroute(write, writing::still_behind());
     // A replica that is late is left out: then its vote tells, and nothing is lost.

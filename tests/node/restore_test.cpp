@@ -87,6 +87,18 @@ TEST_CASE("strict reads ask further replicas while a rolled-back one has not cau
   }
 }
 
+TEST_CASE("a strict read waits out a short stall of the only replica that has caught up") {
+  SimClusterOptions options;
+  options.repair.grace = 1h;
+  Bench bench(options);
+  bench.lose_writes_on_n1();
+  bench.start(n1);
+  bench.start(n3);
+  bench.cluster.scheduler().run_for(1s);
+  bench.cluster.network().stall(n2, 500ms);
+  CHECK(bench.found(n3, "old") == 0);
+}
+
 TEST_CASE("a rolled-back node is ready only when another may be stopped") {
   Bench bench;
   bench.lose_writes_on_n1();

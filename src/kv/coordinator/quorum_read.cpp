@@ -235,8 +235,7 @@ class Reading {
   ReadState look() {
     const std::vector<NodeId> witnesses = quorum_.witnesses();
     const auto gone = [this](NodeId node) {
-      return node != with_.self &&
-             (!with_.loop.peers().reachable(node) || with_.watch.silent(node));
+      return node != with_.self && (!with_.loop.peers().reachable(node) || with_.watch.mute(node));
     };
     if (!witnesses.empty() &&
         (with_.loop.clock().now() >= witnesses_until_ || std::ranges::all_of(witnesses, gone)))

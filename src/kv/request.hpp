@@ -43,6 +43,7 @@ struct WriteTerms {
   std::optional<WallTime> restored_expiry{};
   /// The value takes over the expiry of the values that it replaces, if there are any.
   bool keep_ttl = false;
+  std::optional<cluster::Scope> scope{};  ///< Where W and `pw` are counted.
 };
 
 /// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
@@ -83,6 +84,7 @@ struct Get {
   std::optional<unsigned> r;  ///< Replicas that must agree; default: the bucket's.
   Instant deadline;
   std::optional<unsigned> pr{};  ///< How many of them must be primaries; default: the bucket's.
+  std::optional<cluster::Scope> scope{};  ///< Where `r` and `pr` count; default: the bucket's.
 };
 
 /// One of the values that a key has at the same time.

@@ -128,6 +128,35 @@ TEST_CASE("a retry that was applied before the late record came leaves a deleted
   check_all_equal(t, 0);
 }
 
+TEST_CASE("a delete with the context of an attempt that it has not seen removes the other too") {
+  const bool keyed = GENERATE(false, true);
+  const bool by_frame = GENERATE(false, true);
+  CAPTURE(keyed, by_frame);
+  Transfer t;
+  const SentFrame first = put_once(t.a(), 0, "order-1");
+  put_once(t.b(), 0, "order-1");
+  LocalWrite removal = t.b().write_of(0, std::nullopt, first.frame.context);
+  if (keyed) {
+    removal.value.emplace().removed = true;
+    removal.value->idempotency_key = "delete";
+  }
+  const SentFrame removed = write(t.b(), 0, std::move(removal));
+  if (by_frame) REQUIRE(t.a().deliver(removed));
+  tell_each_other(t);
+  for (TransferHost* host : {&t.a(), &t.b(), &t.j()}) CHECK(shown_at(*host, 0).empty());
+  check_all_equal(t, 0);
+}
+
+TEST_CASE("a delete with the context of a value that it has not seen spares a different write") {
+  Transfer t;
+  const SentFrame first = put_once(t.a(), 0, "order-1");
+  put_once(t.b(), 0, "order-2");
+  t.b().remove(0, first.frame.context);
+  tell_each_other(t);
+  for (TransferHost* host : {&t.a(), &t.b(), &t.j()})
+    CHECK(shown_at(*host, 0) == Values{"order-2"});
+}
+
 TEST_CASE("a late record does not remove the last value of a key that nobody deleted") {
   Transfer t;
   const SentFrame first = put_once(t.a(), 0, "order-1");

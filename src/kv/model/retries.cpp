@@ -215,6 +215,7 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
   };
   const bool deleted = std::ranges::all_of(replaced, is_deleted) ||
                        std::ranges::all_of(live, &Sibling::removed) ||
+                       std::ranges::any_of(live, is_deleted) ||
                        std::ranges::any_of(live, undoes_delete);
   LateRecords late;
   Sibling& entry = late.entry;

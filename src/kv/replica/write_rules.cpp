@@ -79,6 +79,15 @@ DotSet context_after(const Object& object, DotSet context, const Dot& dot) {
   return context;
 }
 
+/// Whether a delete covers writes that this replica has not seen, and spares a value that may be
+/// another attempt at one of them. Its hidden entry then shows late_records() that it was a delete.
+bool may_spare_attempt(const Object& object, const DotSet& seen, const LocalWrite& write) {
+  if (!write.context || seen.covers(*write.context)) return false;
+  return std::ranges::any_of(object.live, [&write](const Sibling& value) {
+    return !value.idempotency_key.empty() && !write.context->contains(value.dot);
+  });
+}
+
 Error context_missing() {
   return {ErrorCode::exists,
           "the key has a value and its bucket requires a context: read the key and send the "
@@ -326,7 +335,8 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
   if (write.context)
     for (const Sibling& sibling : object.live)
       if (has_receipt(sibling, receipts)) write.context->add(sibling.dot);
-  if (!write.value && !receipts.empty()) write.value.emplace().removed = true;
+  if (!write.value && (!receipts.empty() || may_spare_attempt(object, seen, write)))
+    write.value.emplace().removed = true;
   if (write.value) {
     Sibling& value = *write.value;
     value.dot = dot;

@@ -198,12 +198,15 @@ ErrorDocument decode_error(unsigned status, std::string_view body) {
   return document ? *std::move(document) : ErrorDocument{status};
 }
 
-Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body) {
-  return decode<std::vector<client::Endpoint>>(body, [](const Json& object) {
+Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
+                                                      std::string_view region) {
+  return decode<std::vector<client::Endpoint>>(body, [region](const Json& object) {
     std::vector<client::Endpoint> members;
-    for (const Json& node : array_of(object, "nodes"))
+    for (const Json& node : array_of(object, "nodes")) {
+      if (!region.empty() && node.value("region", "default") != region) continue;
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
         members.push_back(parsed->front());
+    }
     return members;
   });
 }

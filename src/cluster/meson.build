@@ -2,7 +2,7 @@ cluster_units = {
   'cluster_view': files(
     'connectivity.cpp',
     'liveness.cpp',
-    'relay/relay_peers.cpp',
+    'relay/bulk_gate.cpp', 'relay/region_links.cpp', 'relay/relay_peers.cpp',
     'relay/relay_wire.cpp',
     'relay/relay_world.cpp',
     'relay/route_table.cpp',
@@ -19,6 +19,7 @@ cluster_units = {
   'cluster_control': files(
     'cluster_wire.cpp',
     'departures.cpp',
+    'metadata_fetcher.cpp',
     'replicated_metadata.cpp',
     'sightings.cpp',
     'steward.cpp',

@@ -329,6 +329,8 @@ class Metadata {
  public:
   virtual ~Metadata() = default;
   virtual std::shared_ptr<const View> view() const = 0;
+  /// A request waits for this epoch, which a peer seems to have. From any thread.
+  virtual void note_awaited(Epoch /*epoch*/) const {}
 };
 
 /// What a configuration says of the cluster.

@@ -27,7 +27,7 @@ TEST_CASE("a member takes the committed entries of a follower, and no others") {
   Pair pair(stored(three), stored(three, {1, 2, 2}, 2, 3));
   REQUIRE(pair.fetch());
   pair.cores.exchange();
-  CHECK(pair.cores.applied(1) == std::vector<std::string>{"2@1", "3@2"});
+  CHECK(pair.cores.applied(1) == std::vector<std::string>{"s", "2@1", "3@2"});
   CHECK(terms(pair.cores[1]) == Terms{1, 2});
   CHECK(pair.cores[1].term() == 2);
   CHECK(pair.cores[1].leader() == no_node);
@@ -85,7 +85,7 @@ TEST_CASE("a leader that was cut off steps down when it fetches entries of a lat
   cores[1].take_from_peer(std::move(response).value_or(Packet()));
   cores.exchange();
   CHECK(cores[1].role() == Role::follower);
-  CHECK(cores.applied(1) == std::vector<std::string>{"committed"});
+  CHECK(cores.applied(1) == std::vector<std::string>{"s", "committed"});
 }
 
 TEST_CASE("with durable commits an entry is applied only after its commit index is synced") {

@@ -77,6 +77,7 @@ cli_units = {
     'commands/inspection.cpp',
     'commands/node_table.cpp',
     'commands/recover_report.cpp',
+    'commands/region_report.cpp',
     'commands/watch.cpp',
     'commands/watch_failover.cpp',
   ),

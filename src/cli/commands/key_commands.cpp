@@ -199,6 +199,7 @@ client::Options key_options(const KeyCommand& command) {
   options.r = command.r;
   options.w = command.w;
   options.consistency = command.consistency;
+  options.scope = command.scope;
   options.ttl_seconds = command.ttl_seconds;
   options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
   options.context = command.context;
@@ -273,6 +274,7 @@ void add_quorum_options(CLI::App& command, KeyCommand& key) {
     command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
   command.add_option("--consistency", key.consistency, "Consistency level")
       ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
+  add_scope(command, key.scope);
   if (!gets)
     command.add_option("--idempotency-key", key.idempotency_key,
                        "A retry with the same key is applied only once");

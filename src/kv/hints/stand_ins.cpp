@@ -14,14 +14,22 @@ namespace {
 // Of more nodes away at once than this the rest has nobody standing in.
 constexpr std::size_t fallbacks_max = 8;
 
-}  // namespace
-
-std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc) {
-  std::vector<NodeId> nodes = view.fallbacks(arc.arc, arc.n);
+std::vector<NodeId> usable_fallbacks(const cluster::View& view, ArcId arc,
+                                     std::vector<NodeId> nodes) {
   const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
   std::erase_if(nodes, [&](NodeId node) { return replicas.contains(node) || !view.stays(node); });
   nodes.resize(std::min(nodes.size(), fallbacks_max));
   return nodes;
+}
+
+}  // namespace
+
+std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc) {
+  return usable_fallbacks(view, arc, view.fallbacks(arc.arc, arc.n));
+}
+
+std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region) {
+  return usable_fallbacks(view, arc, view.fallbacks(arc.arc, arc.n, region));
 }
 
 std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc) {

@@ -20,6 +20,8 @@ namespace ouro::kv {
 /// The nodes that may stand in for members of a key's lists, best first: the next ones on the ring
 /// walk that are in no list of the key (a copy and a hint on one disk would be one vote).
 std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc);
+/// The same for the replicas in `region`. All of the nodes are in that region.
+std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
 
 /// The same for a write's hints. While the arc moves, after them those that are in one of its lists
 /// only: in the other a hint of theirs is a vote like any. So a node that dies half way stops no

@@ -3,6 +3,7 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/stand_ins.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -257,7 +258,8 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
       arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
   if (!arc) return std::nullopt;
   FetchAnswer answer;
-  answer.unconfirmed = with_.homes.unconfirmed(*arc);
+  if (order->global && with_.reader.rebuilding().is_regional(*arc)) return std::nullopt;
+  answer.unconfirmed = is_unconfirmed(with_, *arc, order->global);
   std::optional<LocalObject> local = replica_at_hand(with_, *arc, order->data_key, order->as_of);
   if (!local) return std::nullopt;
   load_.read(*arc);
@@ -295,7 +297,9 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
   const Epoch epoch = with_.metadata.view()->epoch();
   if (!arc) co_return encode_fetch_reply(arc.error(), epoch);
   load_.read(*arc);
-  const bool unconfirmed = with_.homes.unconfirmed(*arc);
+  if (order->global && with_.reader.rebuilding().is_regional(*arc))
+    co_return encode_fetch_reply(refilled_regionally(), epoch);
+  const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
   Result<LocalObject> local =
       co_await read_replica(with_, *arc, std::move(order->data_key), order->as_of, deadline);
   if (!local) co_return encode_fetch_reply(local.error(), epoch);

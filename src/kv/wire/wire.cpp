@@ -48,7 +48,7 @@ constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
 namespace fetch_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
                         digest_only = proto::number(18), as_of = proto::fixed64(19),
-                        kept = proto::number(20);
+                        kept = proto::number(20), global = proto::number(21);
 }
 namespace reply_tag {  // of ApplyReply and FetchReply
 constexpr std::uint32_t error = proto::number(1), detail = proto::bytes(2),
@@ -308,13 +308,14 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
 }
 
 Message encode(const FetchOrder& order) {
-  return pack(MessageKind::fetch, 6, order.data_key.size(), [&order](proto::FieldWriter& out) {
+  return pack(MessageKind::fetch, 7, order.data_key.size(), [&order](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(fetch_tag::data_key, order.data_key);
     out.put(fetch_tag::n, order.n);
     out.put(fetch_tag::digest_only, order.digest_only);
     out.put(fetch_tag::as_of, order.as_of);
     out.put(fetch_tag::kept, order.kept);
+    out.put(fetch_tag::global, order.global);
   });
 }
 
@@ -328,6 +329,7 @@ Result<FetchOrder> decode_fetch(const MessageView& message) {
     if (field.tag == fetch_tag::digest_only) order.digest_only = field.value != 0;
     if (field.tag == fetch_tag::as_of) order.as_of = field.value;
     if (field.tag == fetch_tag::kept) order.kept = field.value != 0;
+    if (field.tag == fetch_tag::global) order.global = field.value != 0;
   });
   if (!read) return undecodable(message);
   return order;

@@ -58,6 +58,7 @@ struct FetchOrder {
   bool kept = false;   ///< Of a node that is no replica: what it keeps for those that are.
   WallTime as_of = 0;  ///< Values that expired before are absent, by the reader's clock.
   TraceContext trace{};
+  bool global = false;  ///< The response counts in a quorum over several regions.
 };
 
 struct FetchAnswer {

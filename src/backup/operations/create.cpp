@@ -1,5 +1,6 @@
 #include "backup/operations/create.hpp"
 
+#include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/cluster_time.hpp"
@@ -8,6 +9,7 @@
 #include "backup/operations/segment_writer.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -98,10 +100,21 @@ class BackupRun {
     if (status) status = finish();
     if (status) return report_;
     save_checkpoint();
-    return status.error();
+    return with_region_advice(status.error());
   }
 
  private:
+  Error with_region_advice(Error error) {
+    if (options_.local || info_.regions.size() < 2 || !is_transient(error)) return error;
+    const Result<ClusterInfo> now = cluster_.info();
+    const auto lacks_majority = [](const RegionInfo& region) {
+      return region.nodes_down > 0 && 2 * region.nodes_down >= region.nodes;
+    };
+    if (std::ranges::any_of((now ? *now : info_).regions, lacks_majority))
+      error.message += "; pass --scope local to take a backup without that region";
+    return error;
+  }
+
   Status check_encryption() {
     if (repository_.active_key() != nullptr || options_.allow_unencrypted) return {};
     const Result<bool> encrypts =
@@ -177,13 +190,15 @@ class BackupRun {
       return checkpoint.error();
     if (!checkpoint || checkpoint->summary.key != summary_.key ||
         !same_history(checkpoint->summary, summary_) ||
-        sequence_of(checkpoint->summary.id) <= previous_sequence_) {
+        sequence_of(checkpoint->summary.id) <= previous_sequence_ ||
+        (!options_.local && !checkpoint->summary.missed_regions.empty())) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
     }
     report_.resumed = true;
     summary_.started = checkpoint->summary.started;
     missed_.insert(checkpoint->summary.missed.begin(), checkpoint->summary.missed.end());
+    note_missed_regions(checkpoint->summary.missed_regions);
     for (const BucketBackup& bucket : checkpoint->buckets) buckets_[bucket.info.name] = bucket;
     return {};
   }
@@ -192,7 +207,8 @@ class BackupRun {
     std::set<std::string> names;
     std::string cursor;
     do {
-      const Result<NamePage> page = read_patiently([&] { return cluster_.bucket_names(cursor); });
+      const Result<NamePage> page =
+          read_patiently([&] { return cluster_.bucket_names(cursor, is_local()); });
       if (!page) return page.error();
       names.insert(page->names.begin(), page->names.end());
       cursor = page->cursor;
@@ -242,6 +258,8 @@ class BackupRun {
     const Result<BucketState> state =
         with_retries(environment_, [&] { return cluster_.bucket(name, false); });
     if (!state) return state.error();
+    if (const auto regions = blocking_regions(state->info, info_); !regions.empty())
+      return leave_out(name, regions);
     BucketBackup bucket{state->info};
     if (Status kept = keep_finished(bucket); !kept) return kept;
     update([&] { buckets_[name] = bucket; });
@@ -258,6 +276,25 @@ class BackupRun {
       total_ += estimate;
     }
     return {};
+  }
+
+  /// An empty entry in its place would make a restore delete the bucket's keys.
+  Status leave_out(const std::string& bucket, const std::vector<std::string>& regions) {
+    const std::string why =
+        fmt::format("no node of region {} is reachable", fmt::join(regions, ", "));
+    if (!options_.local) return Error{ErrorCode::unreachable, why};
+    const std::lock_guard lock(mutex_);
+    environment_.notify("warning: bucket " + bucket + " is left out, because " + why);
+    buckets_.erase(bucket);
+    note_missed_regions(regions);
+    return {};
+  }
+
+  /// Earlier releases reject the parameter, and have no regions.
+  bool is_local() const { return options_.local && !info_.regions.empty(); }
+
+  void note_missed_regions(const std::vector<std::string>& regions) {
+    missed_regions_.insert(regions.begin(), regions.end());
   }
 
   /// Takes over the checkpoint's segments whose chunks are intact.
@@ -292,6 +329,7 @@ class BackupRun {
   /// The first keys of a bucket. The cursor is empty if there are no others.
   Result<RecordPage> read_sample(const BucketInfo& bucket) {
     PageRequest request{bucket.name, bucket.generation, {}, options_.small_bucket_keys};
+    request.local = is_local();
     std::string records;
     while (true) {
       Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
@@ -319,6 +357,7 @@ class BackupRun {
 
   Status read_segment(SegmentTask& task, const std::atomic<bool>& cancelled) {
     PageRequest request{task.bucket.name, task.bucket.generation, task.range};
+    request.local = is_local();
     SegmentWriter writer = writer_for(task.bucket.name, task.range);
     do {
       if (cancelled) return interruption();
@@ -356,7 +395,10 @@ class BackupRun {
       std::unique_lock lock(mutex_);
       const auto is_known = [this](const std::string& node) { return missed_.contains(node); };
       if (again == 0) missed_.insert(page->missed.begin(), page->missed.end());
-      if (std::ranges::all_of(page->missed, is_known)) return page;
+      if (std::ranges::all_of(page->missed, is_known)) {
+        note_missed_regions(page->missed_regions);
+        return page;
+      }
       lock.unlock();
       environment_.wait(500ms);
     }
@@ -383,6 +425,7 @@ class BackupRun {
     manifest.summary.finished =
         info_.time + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
     manifest.summary.missed.assign(missed_.begin(), missed_.end());
+    manifest.summary.missed_regions.assign(missed_regions_.begin(), missed_regions_.end());
     for (const auto& [name, bucket] : buckets_) {
       const bool has_keys =
           std::ranges::any_of(bucket.segments, [](const Segment& s) { return s.keys > 0; });
@@ -461,6 +504,7 @@ class BackupRun {
   std::vector<SegmentTask> tasks_;
   std::set<std::string> restarts_;
   std::set<std::string> missed_;
+  std::set<std::string> missed_regions_;
   CreateReport report_;
   std::uint64_t done_ = 0, total_ = 0;
   Duration saved_{};

@@ -36,8 +36,12 @@ bool is_ending(const Change& change) {
 std::vector<NodeId> leaving_now(const State& state) {
   std::vector<NodeId> leaving;
   if (!state.change || !is_ending(*state.change)) return leaving;
-  for (const auto& [node, seat] : state.table.seats)
-    if (!state.change->target.seats.contains(node)) leaving.push_back(node);
+  for (const auto& [node, seat] : state.table.seats) {
+    // A node whose weight becomes 0 stays a member, but must hand over its hints too.
+    const auto next = state.change->target.seats.find(node);
+    if (next == state.change->target.seats.end() || (seat.weight > 0 && next->second.weight == 0))
+      leaving.push_back(node);
+  }
   return leaving;
 }
 

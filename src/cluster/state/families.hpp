@@ -55,5 +55,6 @@ constexpr unsigned region_id_max = 62;
 constexpr unsigned internal_family(unsigned region) {
   return layout_family(layouts_max + 1 + region);
 }
+constexpr bool is_internal_family(unsigned family) { return layout_of(family) > layouts_max; }
 
 }  // namespace ouro::cluster

@@ -8,6 +8,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "cluster/state/access.hpp"
+#include "cluster/state/families.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
 
@@ -38,7 +39,8 @@ struct StateLimits {
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
   static constexpr std::size_t audit = 1000;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
-  static constexpr std::size_t digests = (7 + own_families) * ring::arc_count_max;
+  static constexpr std::size_t digests =
+      (7 + own_families + layouts_max + RegionLimits::regions) * ring::arc_count_max;
   static constexpr std::uint32_t counter_slots = 2 * members;  ///< Lets every member restart once.
   static constexpr std::uint32_t weight = 65535;
   static constexpr unsigned n = 7;
@@ -254,7 +256,7 @@ struct Founder {
   NodeId id{};
   Member member;
   Seat seat;                ///< Its `region` is ignored.
-  std::string region = {};  ///< Empty: `default`. The region of the lowest id is the first.
+  std::string region = {};  ///< Empty: `default`. The lowest id with a weight is in the first.
 };
 
 /// How a cluster begins.
@@ -305,7 +307,8 @@ BucketProperties bucket(const State& state, std::string_view name);
 /// Every bucket that differs from the defaults, dropped ones (by their generation) too: what
 /// View::bucket must know.
 SharedMap<BucketProperties> bucket_properties(const State& state);
-/// The families of buckets in use, with their replica counts now.
+/// The families of buckets in use, with their replica counts now. They include those of the
+/// regions' internal buckets.
 std::map<unsigned, unsigned> families(const State& state);
 
 /// Every node's last boot that ended: of a member the one before its present run, of a removed node

@@ -28,7 +28,7 @@ LAYERS = {
     "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead|sha256", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
-    "runtime": Layer(("base",), ASIO),
+    "runtime": Layer(("base",), ASIO, ((r"frame_compression", ("lz4",)),)),
     "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),

@@ -15,6 +15,8 @@
 
 namespace ouro::cluster {
 
+class View;
+
 /// What this node last saw and heard of another member. Observations, not decisions: the metadata
 /// log alone says who is a member.
 struct MemberLiveness {
@@ -26,6 +28,8 @@ struct MemberLiveness {
   swim::Health health = swim::health_good;  ///< What it finds wrong with itself.
   Duration round_trip_last{};               ///< Of this node's probes; 0 before the first answer.
   Duration round_trip_median{};             ///< Of the last five.
+  bool remote = false;                      ///< It is in another region.
+  Duration distance{};                      ///< If so, the usual round trip to it; 300 ms at most.
   Epoch epoch = 0;                          ///< Of the metadata that it had applied,
   std::uint64_t run = 0;                    ///< the number of its run,
   Instant reported;                         ///< and when that was heard, perhaps from a third node.
@@ -62,6 +66,7 @@ class Liveness {
 
   // Before or after start(), and again whenever it changes:
   void set_members(swim::Zones members);  ///< Including this node.
+  void set_members(const View& view);     ///< The same with their regions.
   void set_applied(Epoch epoch);          ///< The metadata that this node has applied.
   void set_registered();                  ///< The cluster knows this run as the node's.
   void set_health(swim::Health health);   ///< What the owner finds wrong with this node.

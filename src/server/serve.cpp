@@ -71,6 +71,7 @@ node::NodeConfig node_config(const Config& config) {
   made.bootstrap_expect = config.bootstrap_expect.value_or(0);
   made.name = self.name;
   made.zone = self.zone;
+  made.region = config.region();
   made.weight = self.weight;
   made.host = self.host;
   made.http_port = self.http_port;
@@ -82,6 +83,8 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.region_bytes_per_second = config.region_mib_per_second << 20;
+  made.repair.log_bytes = config.dot_log_mib << 20;
   if (config.background_priority == "latency")
     made.background_priority = kv::BackgroundPriority::latency;
   if (config.background_priority == "recovery")

@@ -55,6 +55,7 @@ void found_alone(Config& config) {
   node.id = NodeId(1);
   if (node.name.empty()) node.name = "n1";
   config.self = node.name;
+  set_region(config.cluster, node, config.alone_region);
   config.cluster.nodes.push_back(std::move(node));
 }
 

@@ -153,7 +153,8 @@ TEST_CASE("every kind of trouble is chosen by some seed and left out by another"
     const Nemesis nemesis(cluster.scheduler, cluster.network, cluster, ids, seed);
     for (const Trouble trouble : nemesis.enabled()) ++chosen[trouble];
   }
-  CHECK(chosen.size() == trouble_count);
+  // The nodes are in one site, so exactly the troubles before the region cuts occur.
+  CHECK(chosen.size() == static_cast<std::size_t>(Trouble::region_cut));
   for (const auto& [trouble, count] : chosen) {
     CAPTURE(name(trouble));
     CHECK(count < 40);

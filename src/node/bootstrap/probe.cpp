@@ -16,8 +16,10 @@ void fields(auto& io, NodeDescription& v) {
      v.node, at_most(v.name, cluster::StateLimits::name_bytes), v.seat, v.registration, v.uptime_ms,
      fixed_width(v.settings_hash), v.requires_all);
 }
-void region_field(auto& io, NodeDescription& v) {
-  if (io.trailing(!v.region.empty())) io(at_most(v.region, cluster::StateLimits::name_bytes));
+/// Omitted if it is empty and no other field follows.
+void region_field(auto& io, NodeDescription& v, bool followed = false) {
+  if (io.trailing(followed || !v.region.empty()))
+    io(at_most(v.region, cluster::StateLimits::name_bytes));
 }
 void fields(auto& io, MemberRecord& v) {
   io(v.node, at_most(v.fate, MemberFate::removed), v.has_directory, v.same_directory,
@@ -29,7 +31,7 @@ void fields(auto& io, PeerReport& v) {
   };
   io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
      sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
-  region_field(io, v.peer);
+  region_field(io, v.peer, v.durable_metadata);
   if (io.trailing(v.durable_metadata)) io(v.durable_metadata);
 }
 

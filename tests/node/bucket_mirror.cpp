@@ -11,7 +11,7 @@ Task<bool> BucketMirror::follow(NodeId at, Duration time) {
   request.values = true;
   std::optional<SimCluster::Heard> heard = co_await cluster_.watch(at, std::move(request), time);
   if (!heard) co_return false;
-  if (heard->resync) {
+  if (heard->resync || heard->ended) {
     cursor_ = "0";
     values_.clear();
     co_return false;

@@ -410,6 +410,8 @@ Task<std::optional<SimCluster::Heard>> SimCluster::watch(NodeId at, kv::Watch re
       kv::Changes changes = co_await (*feed)->next(end);
       heard.resync = heard.resync || changes.resync;
       std::ranges::move(changes.events, std::back_inserter(heard.events));
+      heard.ended = !changes.ended.empty();
+      if (heard.ended) co_return heard;
       if (changes.failure) break;
     } while (!once && clock.now() < end);
     const kv::Outcome<std::string> cursor = co_await (*feed)->cursor(clock.now() + 500ms);

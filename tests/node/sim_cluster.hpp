@@ -143,6 +143,7 @@ class SimCluster final : public sim::Victims {
     std::vector<kv::ChangeEvent> events;
     std::string cursor;
     bool resync = false;  ///< Or the request's cursor is too old.
+    bool ended = false;   ///< The bucket was dropped, or is no longer watched.
   };
   /// Nothing, too, if the node could not begin. `long_poll`: return with the first changes.
   Task<std::optional<Heard>> watch(NodeId at, kv::Watch request, Duration time,

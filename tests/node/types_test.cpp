@@ -321,6 +321,29 @@ TEST_CASE("an increment counts that was replicated but not synced before a power
   CHECK(t.read(owners[1], Type::counter, 3) == "111");
 }
 
+TEST_CASE("a removal that read no majority reports none, although the primaries return in time",
+          "[types]") {
+  unsigned returned_in_time = 0;
+  for (Duration head_start = 0ms; head_start < 2s; head_start += 250ms) {
+    CAPTURE(head_start.count());
+    Types t({.nodes = 5});
+    const std::vector<NodeId> owners = t.owners(Type::set);
+    std::vector<NodeId> others = t.world.nodes();
+    for (const NodeId owner : owners) std::erase(others, owner);
+    REQUIRE(t.update(others[0], {"a"}, {}, 3));
+    t.isolate(owners);
+    t.world.network().heal();
+    t.world.network().stall(others[1], 3s);  // the fallback node that coordinates waits for it
+    for (const NodeId owner : owners) t.world.network().stall(owner, head_start + 1ms);
+    const Response removed = t.update(others[0], {}, {"a"});
+    if (!removed) continue;
+    const bool stayed = t.converged(Type::set) == "a";
+    returned_in_time += stayed && removed->acknowledged >= 2 && removed->primaries > 0;
+    if (stayed) CHECK(2 * removed->primaries <= removed->replicas);
+  }
+  CHECK(returned_in_time > 0);
+}
+
 TEST_CASE("fallback nodes coordinate patches and adds of members, but no increments",
           "[types][S-12]") {
   for (const Type type : merging_types) {

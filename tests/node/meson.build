@@ -5,7 +5,7 @@ sim_cluster = declare_dependency(
     'directory_faults.cpp', 'write_ledger.cpp',
     'sim_encryption.cpp',
     'backup_workload.cpp',
-    'typed_clients.cpp', 'typed_history.cpp',
+    'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
     dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [node, sim])

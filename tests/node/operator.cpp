@@ -109,6 +109,7 @@ Task<void> Operator::change_bucket(NodeId at, const cluster::State& state) {
   if (random_.one_in(2) && knows_typed_bucket(cluster_, at, type)) {
     set.name = typed_bucket(type);
     set.properties.type = type;
+    set.properties.watch = cluster::bucket(state, set.name).watch;
   }
   set.properties.n = static_cast<unsigned>(1 + random_.below(4));
   if (random_.one_in(3)) {  // read one, write all

@@ -360,6 +360,8 @@ Task<std::optional<SimCluster::Heard>> SimCluster::watch(NodeId at, kv::Watch re
       kv::Changes changes = co_await (*feed)->next(end);
       heard.resync = heard.resync || changes.resync;
       std::ranges::move(changes.events, std::back_inserter(heard.events));
+      heard.ended = !changes.ended.empty();
+      if (heard.ended) co_return heard;
       if (changes.failure) break;
     } while (!once && clock.now() < end);
     const kv::Outcome<std::string> cursor = co_await (*feed)->cursor(clock.now() + 500ms);
@@ -481,7 +483,8 @@ std::string SimCluster::unsettled() {
     auto counting = node(at).hints(0).report();
     const auto kept = sim::run(scheduler_, machine(at).world().life(), std::move(counting), 5s);
     if (!status || !kept) return name + " does not answer";
-    if (status->differing_arcs > 0 || status->unsettled_arcs > 0 || status->log_rows > 0)
+    if (status->differing_arcs > 0 || status->unsettled_arcs > 0 ||
+        (status->log_rows > 0 && !retains_logs_))
       return name + " has " + std::to_string(status->differing_arcs) + " arcs that differ, " +
              std::to_string(status->unsettled_arcs) + " with rests, " +
              std::to_string(status->log_rows) + " rows in dot logs";

@@ -128,6 +128,7 @@ class SimCluster final : public sim::Victims {
     std::vector<kv::ChangeEvent> events;
     std::string cursor;
     bool resync = false;  ///< Or the request's cursor is too old.
+    bool ended = false;   ///< The bucket was dropped, or is no longer watched.
   };
   /// Nothing, too, if the node could not begin. `long_poll`: return with the first changes.
   Task<std::optional<Heard>> watch(NodeId at, kv::Watch request, Duration time,
@@ -158,6 +159,8 @@ class SimCluster final : public sim::Victims {
   bool whole();
   /// What keeps it from that, of one node; empty: nothing.
   std::string unsettled();
+  /// While a bucket is watched, whole() must not wait for the dot logs to be trimmed.
+  void expect_retained_logs(bool retained) { retains_logs_ = retained; }
   /// Lets time pass until `holds`, at most `time`; whether it held.
   bool wait(Duration time, const std::function<bool()>& holds);
 
@@ -192,6 +195,7 @@ class SimCluster final : public sim::Victims {
   sim::SimClock clock_;
   cluster::Settings settings_;
   std::vector<NodeId> ids_;
+  bool retains_logs_ = false;
   std::map<NodeId, Host> hosts_;
 };
 

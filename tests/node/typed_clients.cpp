@@ -6,6 +6,7 @@
 #include "kv/model/types/member_key.hpp"
 #include "runtime/backup_records.hpp"
 #include "sim/run.hpp"
+#include "tests/node/bucket_mirror.hpp"
 #include "tests/node/clock_witness.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/typed_buckets.hpp"
@@ -29,6 +30,7 @@ constexpr const char* typed_scan_agrees = "a scan of a typed bucket agrees with 
 constexpr const char* typed_accepted = "a valid typed write is not rejected as invalid";
 constexpr const char* typed_served = "a whole cluster serves typed reads";
 constexpr const char* typed_backed_up = "a backup has one value for each typed key";
+constexpr const char* typed_watch_agrees = "a watch of a typed bucket ends with what reads return";
 /// Counted only: it shows whether a run reaches the reuse of slots.
 constexpr const char* typed_slot_reused = "counter: incremented by a node with a reused slot";
 
@@ -76,20 +78,30 @@ TypedHistory::Parts document_fields(std::string_view text) {
 class TypedClients::Clients {
  public:
   Clients(SimCluster& cluster, std::uint64_t seed, CheckLog& log)
-      : cluster_(cluster), random_(seed), log_(log), witness_(cluster) {}
+      : cluster_(cluster), random_(seed), log_(log), witness_(cluster) {
+    // Not in every run, because a watched bucket keeps the dot logs of its whole family.
+    if (!random_.one_in(3)) return;
+    watched_ = merging_types.at(random_.below(merging_types.size()));
+    mirror_.emplace(cluster, typed_bucket(watched_));
+    cluster.expect_retained_logs(true);
+  }
 
   void start(Duration time) {
     end_ = now() + time;
     for (; running_ < 3; ++running_) sim::spawn(cluster_.scheduler(), sim::outside, work());
+    if (!mirror_ || std::exchange(following_, true)) return;
+    sim::spawn(cluster_.scheduler(), sim::outside, follow(*mirror_));
   }
 
   void finish() {
-    check(cluster_.scheduler().run_until([this] { return running_ == 0; }, std::chrono::hours(1)));
+    const auto ended = [this] { return running_ == 0 && !following_; };
+    check(cluster_.scheduler().run_until(ended, std::chrono::hours(1)));
   }
 
   void verify() {
     check(running_ == 0);
     check(sim::run(cluster_.scheduler(), sim::outside, read_all(), std::chrono::hours(1)));
+    if (mirror_) end_watch();
   }
 
   ClockWitness& witness() { return witness_; }
@@ -134,6 +146,48 @@ class TypedClients::Clients {
       co_await sleep_until(cluster_.clock(), next);
     }
     --running_;
+  }
+
+  Task<void> follow(BucketMirror& mirror) {
+    while (now() < end_) {
+      if (const std::optional<NodeId> at = some_node()) co_await watch(mirror, *at);
+      const Instant next = std::min(end_, now() + std::chrono::milliseconds(random_.below(2000)));
+      co_await sleep_until(cluster_.clock(), next);
+    }
+    following_ = false;
+  }
+
+  /// Switches the bucket's watches off, after which the dot logs must be trimmed.
+  void end_watch() {
+    mirror_.reset();
+    cluster_.expect_retained_logs(false);
+    const auto is_trimmed = [this] {
+      const std::optional<NodeId> at = some_node();
+      if (!at) return false;
+      cluster::SetBucket set = watched_bucket(*at);
+      if (std::exchange(set.properties.watch, false))
+        static_cast<void>(cluster_.carry_out(*at, set, timeout));
+      cluster_.scheduler().run_for(std::chrono::seconds(3));
+      return cluster_.whole();
+    };
+    for (int round = 0; round < 60; ++round)
+      if (is_trimmed()) return;
+    log_.report(typed_served, "not settled after the watch has ended: " + cluster_.unsettled());
+  }
+
+  cluster::SetBucket watched_bucket(NodeId at) {
+    const std::string name = typed_bucket(watched_);
+    return {name, cluster_.node(at).metadata().view()->bucket(name), cluster::BucketContent::some};
+  }
+
+  /// Switches the bucket's watches on if necessary. Returns whether the mirror is current.
+  Task<bool> watch(BucketMirror& mirror, NodeId at) {
+    if (!knows_typed_bucket(cluster_, at, watched_)) co_return false;
+    cluster::SetBucket set = watched_bucket(at);
+    if (std::exchange(set.properties.watch, true)) co_return co_await mirror.follow(at, timeout);
+    cluster::CommandBody body = std::move(set);
+    static_cast<void>(co_await cluster_.ask_to_carry_out(at, std::move(body), timeout));
+    co_return false;
   }
 
   std::optional<NodeId> some_node() {
@@ -469,10 +523,34 @@ class TypedClients::Clients {
     }
   }
 
+  Task<void> verify_watch(BucketMirror& mirror) {
+    bool current = false;
+    for (int round = 0; round < 20 && !current; ++round) {
+      if (const std::optional<NodeId> at = some_node()) current = co_await watch(mirror, *at);
+      const Instant next = now() + std::chrono::milliseconds(200);
+      co_await sleep_until(cluster_.clock(), next);
+    }
+    if (!current) co_return log_.report(typed_served, "a watch of " + typed_bucket(watched_));
+    for (const Key& key : keys_) {
+      if (key.history.type != watched_ || !key.agreed) continue;
+      Read mirrored;
+      for (const auto& [name, value] : mirror.values()) {
+        if (name.first != key.history.key) continue;
+        if (watched_ == Type::set) mirrored.only = name.second;
+        take_value(watched_, value, mirrored);
+      }
+      const std::string text = text_of(mirrored), expected = text_of(*key.agreed);
+      std::string detail = "watched as " + text;
+      detail.append(", read as ").append(expected);
+      expect(typed_watch_agrees, text == expected, key, detail);
+    }
+  }
+
   Task<void> read_all() {
     for (Key& key : keys_) co_await read_replicas(key);
     for (const Type type : merging_types)
       if (const std::optional<NodeId> at = some_node()) co_await scan(type, *at);
+    if (mirror_) co_await verify_watch(*mirror_);
   }
 
   SimCluster& cluster_;
@@ -481,6 +559,9 @@ class TypedClients::Clients {
   ClockWitness witness_;
   std::deque<Key> keys_;
   std::map<std::pair<Type, bool>, Key*> current_;
+  Type watched_ = Type::document;
+  std::optional<BucketMirror> mirror_;  // of the bucket of that type
+  bool following_ = false;
   unsigned running_ = 0;
   Instant end_{};
 };
@@ -501,7 +582,7 @@ ClockWitness& TypedClients::witness() { return clients_->witness(); }
 std::vector<std::string> TypedClients::checks() {
   std::vector<std::string> names = TypedHistory::checks();
   names.insert(names.end(), {typed_no_siblings, typed_replicas_agree, typed_scan_agrees,
-                             typed_accepted, typed_served, typed_backed_up});
+                             typed_accepted, typed_served, typed_backed_up, typed_watch_agrees});
   return names;
 }
 

@@ -72,12 +72,19 @@ bool WriteLedger::operate(NodeId machine) {
 }
 
 bool WriteLedger::write(NodeId machine) {
+  const bool acknowledged = write(machine, cluster::BucketType::value);
+  const cluster::BucketType type = merging_types.at(random_.below(merging_types.size()));
+  if (cluster_.running(machine) && knows_typed_bucket(cluster_, machine, type))
+    write(machine, type);
+  return acknowledged;
+}
+
+bool WriteLedger::write(NodeId machine, cluster::BucketType type) {
   constexpr std::array<std::uint64_t, 6> ttls{0, 0, 0, 5, 30, 3600};
   Entry entry{"k" + std::to_string(next_key_++), {}, founding_of(machine)};
   entry.ttl_seconds = ttls[random_.below(ttls.size())];
   entry.idempotent = random_.one_in(2);
-  const cluster::BucketType type = merging_types.at(random_.below(merging_types.size()));
-  if (random_.one_in(2) && knows_typed_bucket(cluster_, machine, type)) entry.type = type;
+  entry.type = type;
   entry.sent = cluster_.clock().wall();
   const auto written =
       await_answer(cluster_, cluster_.put(machine, request_of(entry), ledger_timeout));

@@ -14,8 +14,8 @@ namespace ouro::node {
 /// Remembers which cluster acknowledged each operation and on how many replicas, so that it can
 /// tell a write that lost all its copies from one that the database lost. Each key is written once
 /// and deleted at most once. Some values have a TTL, and some writes an idempotency key, with which
-/// they are sent again later. Half of the keys are documents, counters or members, if the cluster
-/// has the buckets of typed_buckets.hpp. All calls run the simulation until they are done.
+/// they are sent again later. Each plain key comes with a document, counter or member, if the
+/// cluster has the buckets of typed_buckets.hpp. All calls run the simulation until they are done.
 class WriteLedger {
  public:
   WriteLedger(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
@@ -61,6 +61,7 @@ class WriteLedger {
   /// What a read that began at `began` and has just ended must show.
   Expected expected_of(const Entry& entry, WallTime began);
   bool write(NodeId machine);
+  bool write(NodeId machine, cluster::BucketType type);
   bool retry(NodeId machine, const Entry& entry);
   bool remove(NodeId machine, Entry& entry);
   std::uint64_t founding_of(NodeId machine);

@@ -16,8 +16,8 @@ namespace {
 using Json = nlohmann::json;
 
 /// Runs `read` on the parsed body. The JSON library reports a wrong shape by throwing.
-template <class T>
-Outcome<T> decode(std::string_view body, T (*read)(const Json&)) {
+template <class T, class Read>
+Outcome<T> decode(std::string_view body, const Read& read) {
   try {
     return read(Json::parse(body));
   } catch (const std::exception& error) {

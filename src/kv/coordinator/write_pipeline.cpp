@@ -461,7 +461,8 @@ void WritePipeline::complete(const WritePtr& write) {
   if (outcome && write->lookup == Lookup::votes && !write->tally->missed().empty())
     return repeat(write);
   if (outcome && outcome->siblings > 1) with_.statistics.siblings_created.add();
-  if (outcome && outcome->primaries < outcome->acknowledged) with_.statistics.sloppy_writes.add();
+  if (outcome && write->tally->quorum().critical().primaries_acknowledged() < outcome->acknowledged)
+    with_.statistics.sloppy_writes.add();
   write->finish(std::move(outcome));
 }
 

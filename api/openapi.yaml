@@ -1486,25 +1486,25 @@ components:
         items:
           type: array
           items:
-            anyOf:
-              - type: object
-                required: [etag]
-                properties:
-                  key: { type: string }
-                  key_base64: { type: string }
-                  etag: { type: string }
-                  size: { $ref: "#/components/schemas/Count" }
-                  content_type: { type: string }
-                  last_modified: { $ref: "#/components/schemas/Time" }
-                  expires: { $ref: "#/components/schemas/Time" }
-                  siblings: { type: integer, minimum: 2 }
-                  content_type_base64: { type: string }
-                  meta: { type: object, additionalProperties: { type: string } }
-                  meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
-                  lease: { $ref: "#/components/schemas/Hex16" }
-                  value: { type: string }
-                  value_base64: { type: string }
-              - { type: object, description: The name of a set., properties: { key: { type: string }, key_base64: { type: string } } }
+            type: object
+            description: "In a set bucket, an item has only the set's name. Every other item has an etag."
+            if: { minProperties: 2 }
+            then: { required: [etag] }
+            properties:
+              key: { type: string }
+              key_base64: { type: string }
+              etag: { type: string }
+              size: { $ref: "#/components/schemas/Count" }
+              content_type: { type: string }
+              last_modified: { $ref: "#/components/schemas/Time" }
+              expires: { $ref: "#/components/schemas/Time" }
+              siblings: { type: integer, minimum: 2 }
+              content_type_base64: { type: string }
+              meta: { type: object, additionalProperties: { type: string } }
+              meta_base64: { type: string, description: "The metadata in its stored form, if a value is not UTF-8." }
+              lease: { $ref: "#/components/schemas/Hex16" }
+              value: { type: string }
+              value_base64: { type: string }
         more: { type: boolean }
         cursor: { type: string }
         scan: { enum: [partition, cluster] }

@@ -107,7 +107,8 @@ class ClangTidy:
                  "--header-filter=/(" + "|".join(map(re.escape, names)) + ")$", unit.name, "--", "-std=c++20", "-w",
                  f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include", *flags],
                 cwd=self.build, check=False, capture_output=True, text=True)
-        compiled = "clang-diagnostic-error" not in done.stdout
+        # clang-tidy can crash on code with errors, and then prints none of them.
+        compiled = "clang-diagnostic-error" not in done.stdout and done.returncode in (0, 1)
         if not compiled and len(names) > 1:
             # File-local names of two files may clash.
             print(f"clang-tidy: {names[0]} to {names[-1]} do not compile as one unit; splitting it", flush=True)

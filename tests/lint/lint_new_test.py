@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Plants a fault per language and checks that scripts/lint_new.py reports it in new files only."""
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -33,9 +34,10 @@ class LintNew(unittest.TestCase):
         (self.root / name).parent.mkdir(exist_ok=True)
         (self.root / name).write_text(text)
 
-    def lint(self):
+    def lint(self, env=None):
         return subprocess.run([sys.executable, "-B", ROOT / "scripts/lint_new.py", "--root", self.root,
-                               "--cache", self.root / "build/cache"], capture_output=True, text=True, check=False)
+                               "--cache", self.root / "build/cache"],
+                              capture_output=True, text=True, check=False, env=env)
 
     def test_faults_are_reported_unless_the_file_was_released(self):
         for name, (text, _) in FAULTS.items():
@@ -68,6 +70,18 @@ class LintNew(unittest.TestCase):
         self.assertIn("bugprone-integer-division", done.stdout)
         self.assertIn("undeclared identifier 'missing'", done.stdout)
         self.assertIn("2 of 2 files", self.lint().stdout)
+
+    def test_a_unit_that_crashes_clang_tidy_is_split(self):
+        # Crashes on several files together, and on c.cpp.
+        self.write("build/clang-tidy-16",
+                   '#!/bin/sh\ncase "$*" in *"cpp|"* | *"(c"*) kill -SEGV $$ ;; esac\n')
+        (self.root / "build/clang-tidy-16").chmod(0o755)
+        env = {**os.environ, "PATH": f"{self.root}/build:{os.environ['PATH']}"}
+        self.write("a.cpp", "int one() { return 1; }\n")
+        self.write("b.cpp", "int two() { return 2; }\n")
+        self.assertEqual(self.lint(env).returncode, 0)
+        self.write("c.cpp", "int three() { return 3; }\n")
+        self.assertEqual(self.lint(env).returncode, 1)
 
 
 if __name__ == "__main__":

@@ -1487,9 +1487,8 @@ components:
           type: array
           items:
             type: object
-            description: "In a set bucket, an item has only the set's name. Every other item has an etag."
-            if: { minProperties: 2 }
-            then: { required: [etag] }
+            description: "In a set bucket, an item has only the set's name and an empty etag."
+            required: [etag]
             properties:
               key: { type: string }
               key_base64: { type: string }

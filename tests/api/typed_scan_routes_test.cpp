@@ -21,7 +21,7 @@ TEST_CASE("a scan of a set bucket has only names, and states the type", "[types]
   bench.lister.pages.emplace_back(set_names());
   const HttpResponse page = bench.ask(HttpMethod::get, "/v1/kv/users?values=1");
   CHECK(page.fields.find("Ouro-Type") == "set");
-  CHECK(json::parse(page.body.view())["items"].dump() == R"([{"key":"cart"}])");
+  CHECK(json::parse(page.body.view())["items"].dump() == R"([{"etag":"","key":"cart"}])");
 
   bench.lister.pages.emplace_back(set_names());
   const HttpResponse lines =
@@ -30,7 +30,7 @@ TEST_CASE("a scan of a set bucket has only names, and states the type", "[types]
   REQUIRE(lines.stream != nullptr);
   const auto piece = sim::run(bench.scheduler, bench.life, lines.stream->next(), 1min);
   REQUIRE((piece && *piece));
-  CHECK((*piece)->view() == "{\"key\":\"cart\"}\n");
+  CHECK((*piece)->view() == "{\"key\":\"cart\",\"etag\":\"\"}\n");
 
   bench.set_type(BucketType::value);
   CHECK(bench.ask(HttpMethod::get, "/v1/kv/users").fields.find("Ouro-Type").empty());

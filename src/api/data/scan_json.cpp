@@ -13,9 +13,10 @@ void put_item(std::string& out, const kv::Listed& listed, bool values, bool key_
   const std::size_t begin = out.size();
   put_json_bytes(out, "key", listed.key);
   out[begin] = '{';  // instead of the comma
-  if (key_only) return out.push_back('}');
+  // A set has no version, but clients generated from the schema require the field.
   put_json_name(out, "etag");
-  put_json_text(out, listed.newest.etag);
+  put_json_text(out, key_only ? std::string_view() : std::string_view(listed.newest.etag));
+  if (key_only) return out.push_back('}');
   put_json_name(out, "size");
   out += std::to_string(listed.size);
   put_json_name(out, "content_type");

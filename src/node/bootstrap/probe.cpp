@@ -16,6 +16,11 @@ void fields(auto& io, NodeDescription& v) {
      v.node, at_most(v.name, cluster::StateLimits::name_bytes), v.seat, v.registration, v.uptime_ms,
      fixed_width(v.settings_hash), v.requires_all);
 }
+/// Omitted if it is empty and no other field follows.
+void region_field(auto& io, NodeDescription& v, bool followed = false) {
+  if (io.trailing(followed || !v.region.empty()))
+    io(at_most(v.region, cluster::StateLimits::name_bytes));
+}
 void fields(auto& io, MemberRecord& v) {
   io(v.node, at_most(v.fate, MemberFate::removed), v.has_directory, v.same_directory,
      fixed_width(v.run), v.boot, v.address);
@@ -26,6 +31,8 @@ void fields(auto& io, PeerReport& v) {
   };
   io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
      sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
+  region_field(io, v.peer, v.durable_metadata);
+  if (io.trailing(v.durable_metadata)) io(v.durable_metadata);
 }
 
 namespace {
@@ -112,7 +119,9 @@ PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescript
 }
 
 Message encode_probe(const NodeDescription& sender) {
-  return make_message(BootstrapMessage::probe, encode_fields(sender));
+  std::string bytes = encode_fields(sender);
+  if (!sender.region.empty()) bytes += encode_fields(sender.region);
+  return make_message(BootstrapMessage::probe, std::move(bytes));
 }
 
 Message encode_report(const PeerReport& report) {
@@ -121,8 +130,10 @@ Message encode_report(const PeerReport& report) {
 
 Result<NodeDescription> decode_probe(const Message& message) {
   NodeDescription sender;
+  const auto region = [&sender](auto& io) -> void { region_field(io, sender); };
   if (!has_kind(message, BootstrapMessage::probe) ||
-      !decode_fields<Syntax::extensible>(message.meta, sender) || !has_valid_address(sender))
+      !decode_fields<Syntax::extensible>(message.meta, sender, region) ||
+      !has_valid_address(sender))
     return Error{ErrorCode::corruption, "malformed probe"};
   return sender;
 }

@@ -79,6 +79,14 @@ Reserve reserve_of(const Db& db) {
   return impl != nullptr ? impl->reserve() : Reserve();
 }
 
+Status discard_range(Db& db, TableId table, const Range& range) {
+  Status dropped = db.drop_range(table, range);
+  auto* const impl = dynamic_cast<DbImpl*>(&db);
+  if (dropped || dropped.error().code != ErrorCode::no_space || impl == nullptr) return dropped;
+  if (Status freed = impl->drop_from_files(table, range); !freed) return freed;
+  return db.drop_range(table, range);
+}
+
 Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done) {
   auto* const impl = dynamic_cast<DbImpl*>(&db);
   if (impl == nullptr) return db.commit(std::move(batch), durability, std::move(done));
@@ -355,7 +363,18 @@ Status DbImpl::drop_range(TableId table, const Range& range) {
   if (!last) return last.error();
   // No compaction has run since the memtables were switched, so none has mixed older and newer
   // changes.
-  auto edit = edit_for_drop(store_, *state_.version(), {id, range, *last});
+  return install_drop(id, range, *last);
+}
+
+Status DbImpl::drop_from_files(TableId table, const Range& range) {
+  if (table >= config_.disk_ids.size()) return unknown_table(table);
+  CompactionScheduler::Pause pause(compactions_);
+  if (Status ended = pause.drain(); !ended) return ended;
+  return install_drop(config_.disk_ids[table], range, sequence_max);
+}
+
+Status DbImpl::install_drop(TableId id, const Range& range, Sequence last) {
+  auto edit = edit_for_drop(store_, *state_.version(), {id, range, last});
   if (!edit) return edit.error();
   if (edit->removed.empty()) return {};
   Status installed = versions_.install(*edit, nullptr);

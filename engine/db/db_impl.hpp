@@ -71,6 +71,9 @@ class DbImpl final : public Db, public Maintenance {
   Pressure pressure() const override;
   Stats stats() const override;
 
+  /// Drops `range` from the table files, and leaves the memtables as they are.
+  Status drop_from_files(TableId table, const Range& range);
+
   void manage(MaintenancePolicy policy) override;
   void lend_memory(std::size_t bytes) override { state_.lend_memory(bytes); }
   Health health() const override;
@@ -93,6 +96,8 @@ class DbImpl final : public Db, public Maintenance {
   Status admit(const Batch& batch, ReserveAccess access);
   Status flush_all();
   Result<Sequence> flush_present();
+  /// Requires that compaction is paused.
+  Status install_drop(TableId id, const Range& range, Sequence last);
   Status fill_checkpoint(const std::string& directory);
   Status verify_logs(VerifyReport& report);
   Status verify_log(std::uint64_t number, std::uint64_t end, VerifyReport& report);

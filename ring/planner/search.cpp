@@ -35,7 +35,7 @@ class Search {
 
   // One pass, from the best table met.
   void run(std::int64_t steps, std::int64_t threshold = threshold_first) {
-    for (std::uint32_t arc = 0; arc < problem_.arcs; ++arc) draft_.set_owner(arc, best_[arc]);
+    draft_ = Draft(problem_, best_);  // changing arc by arc could leave a seat without any
     for (std::uint32_t arc = 0; arc < problem_.arcs; ++arc) {
       note_owner(arc);
       note_list(arc);

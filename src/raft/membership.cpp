@@ -44,6 +44,7 @@ void Core::after_commit() {
       const Configuration next{now.voters, {}, now.learners};
       append(EntryKind::configuration, SharedBytes(encode_configuration(next)));
       track_members();
+      confirm_reads();  // a leader that is now the only voter may get no further response
     } else if (!now.is_voter(options_.self)) {
       return hand_over();  // (4.2.2)
     }

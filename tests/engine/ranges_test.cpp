@@ -1,4 +1,5 @@
 // Dropping ranges of keys, writing them out as files and taking them in.
+#include "engine/reserve.hpp"
 #include "tests/engine/hooked_file_system.hpp"
 #include "tests/engine/range_fixture.hpp"
 
@@ -50,6 +51,30 @@ TEST_CASE("dropping everything leaves no table file behind", "[ranges]") {
   f.source.db.lane.run_all();
   CHECK(f.source.db->stats().table_files == 0);
   CHECK(files_in(f.files, "db", ".sst").empty());
+}
+
+TEST_CASE("a range is discarded although the disk has no room for a flush", "[ranges]") {
+  Fixture f;
+  f.source.fill();
+  SeededRandom random(2);
+  for (std::uint64_t i = 70; i < 74; ++i) f.source.put(i, random_text(random, 500));
+  std::uint64_t used = 0;
+  for (const std::string& path : files_in(f.files, "db", "")) used += f.files.bytes(path).size();
+  f.files.set_capacity(used + 1000);
+  const Range range{"", key_of(72)};
+  const Status dropped = f.source.db->drop_range(0, range);
+  REQUIRE((!dropped && dropped.error().code == ErrorCode::no_space));
+  f.source.check();
+  CHECK_FALSE(discard_range(*f.source.db, 0, range).has_value());
+  f.source.db.lane.run_all();  // deletes the files
+  REQUIRE(discard_range(*f.source.db, 0, range));
+  erase(f.source.model, range);
+  f.source.check();
+  f.files.set_capacity(UINT64_MAX);
+  f.files.crash({sim::UnsyncedBytes::lost, sim::UnsyncedNames::lost, 0}, 1);
+  REQUIRE(f.source.db.reopen());
+  f.source.check();
+  CHECK(f.source.db.get(1, key_of(5)) == "other table");
 }
 
 TEST_CASE("a dropped range can be written again", "[ranges]") {

@@ -151,6 +151,11 @@ class StrongDiskTest(unittest.TestCase):
         for key in range(250):
             wait_until(lambda: node.put(key, os.urandom(100_000), bucket="s").status < 300, 60, "a write")
         wait_until(lambda: not server.is_ready(), 60, "the disk is full")
+        # Deletes need a quarter of the reserve. A flush often needs more than is left here.
+        size = (disk / "filler").stat().st_size + shutil.disk_usage(disk).free - (7 << 18)
+        with open(disk / "filler", "r+b") as filler:
+            filler.truncate(size)
+            os.posix_fallocate(filler.fileno(), 0, size)
         for key in range(2, 250):
             wait_until(lambda: node.delete(key, "s").status in (204, 404), 60, "a delete")
         wait_until(lambda: server.is_ready() and not node.ask("GET", "/v1/shards/s").json()["shards"][0]["lagging"],

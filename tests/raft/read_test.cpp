@@ -100,6 +100,21 @@ TEST_CASE("one voter alone needs to ask nobody") {
   CHECK(cores[1].take_reads().size() == 1);
 }
 
+TEST_CASE("a read that is in flight is confirmed once the leader is the only voter") {
+  Cores cores({{id(1), id(2)}, {}});
+  cores.elect(1);
+  REQUIRE(cores[1].change_members({{id(1)}, {}}));
+  for (const Packet& append : settle(cores[1])) cores[2].step(append);
+  cores.cut(2);
+  cores[1].read(5);
+  CHECK(cores[1].take_reads().empty());
+  for (const Packet& response : settle(cores[2])) cores[1].step(response);
+  cores.exchange();
+  const auto reads = cores[1].take_reads();
+  REQUIRE(reads.size() == 1);
+  CHECK(reads[0].index.has_value());
+}
+
 TEST_CASE("too many reads are refused") {
   Cores cores(three);
   cores.elect(1);

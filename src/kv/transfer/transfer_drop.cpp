@@ -1,4 +1,5 @@
 // How everything that a node has of an arc is removed.
+#include "engine/reserve.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
@@ -74,7 +75,7 @@ Task<Status> TransferReceiver::clear(ArcId arc, engine::TableId table, engine::R
     const bool last = found->end == range.end;
     if (!last && exclusive) {
       auto work = [&db = parts_.db, table, range]() -> Result<bool> {
-        const Status dropped = db.drop_range(table, range);
+        const Status dropped = engine::discard_range(db, table, range);
         if (!dropped) return dropped.error();
         return true;
       };

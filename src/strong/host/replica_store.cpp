@@ -1,6 +1,7 @@
 #include "strong/host/replica_store.hpp"
 
 #include "base/coding.hpp"
+#include "engine/reserve.hpp"
 #include "raft/format.hpp"
 
 #include <algorithm>
@@ -264,8 +265,17 @@ Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch) {
   if ((header && header->epoch > epoch) || (applied && applied->control.placement > epoch))
     return false;
   // The log goes first: rows without it are garbage, but a log without its rows looks intact.
-  for (const engine::TableId table : {shard_log_table, shard_rows_table})
-    if (Status done = clear_range(db, table, replica_range(id)); !done) return done.error();
+  Status done = clear_range(db, shard_log_table, replica_range(id));
+  if (!done && done.error().code == ErrorCode::no_space) {
+    // Only the rows can make room. Without these records, the log no longer looks intact.
+    engine::Batch batch;
+    batch.remove(shard_log_table, log_key(id, replica_header_key));
+    batch.remove(shard_log_table, log_key(id, applied_state_key));
+    done = commit_durably(db, std::move(batch));
+  }
+  for (const engine::TableId table : {shard_rows_table, shard_log_table})
+    if (done) done = clear_range(db, table, replica_range(id));
+  if (!done) return done.error();
   return true;
 }
 
@@ -275,7 +285,7 @@ Status clear_range(engine::Db& db, engine::TableId table, const engine::Range& r
     rows->seek_to_first();
     if (!rows->valid() && rows->status()) return {};
   }
-  return db.drop_range(table, range);
+  return engine::discard_range(db, table, range);
 }
 
 Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Index from,

@@ -56,7 +56,7 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
 Result<std::set<ShardId>> stored_replicas(engine::Db& db);
 /// Deletes the replica unless it has seen a later epoch than `epoch`. Returns whether it did.
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch);
-/// Db::drop_range(), which is skipped if the range is empty already.
+/// engine::discard_range(), which is skipped if the range is empty already.
 Status clear_range(engine::Db& db, engine::TableId table, const engine::Range& range);
 
 /// Reads consecutive entries from `from` to at most `to`, until `bytes_max` is reached. Error
